@@ -43,6 +43,18 @@ export function decodeRequestPrefix(frame: Uint8Array): RequestPrefix {
   return readPrefix(new ByteReader(frame));
 }
 
+/** Throws {@link ProtocolError}. */
+export function decodeClientId(frame: Uint8Array): string | null {
+  const reader = new ByteReader(frame);
+  readPrefix(reader);
+  return readClientId(reader);
+}
+
+function readClientId(reader: ByteReader): string | null {
+  const length = reader.stringLength();
+  return length === -1 ? null : reader.utf8(length);
+}
+
 /**
  * The caller must have checked key and version with {@link decodeRequestPrefix}. `frame` has no size prefix, and byte
  * fields of the body are views of it. Throws {@link ProtocolError}.
@@ -54,8 +66,7 @@ export function decodeRequest<A extends AnyApi>(api: A, frame: Uint8Array): Deco
   }
   const reader = new ByteReader(frame);
   const prefix = readPrefix(reader);
-  const length = reader.stringLength();
-  const clientId = length === -1 ? null : reader.utf8(length);
+  const clientId = readClientId(reader);
   if (request.isFlexible(prefix.apiVersion)) reader.skipTaggedFields();
   const body = request.read(reader, prefix.apiVersion) as RequestOf<A>;
   return { header: { ...prefix, clientId }, body };

@@ -160,6 +160,8 @@ export interface RaftGroups {
   /** Called after announcements changed (batched per loop turn). */
   onLeadersChanged(listener: (groups: readonly GroupId[]) => void): void;
   isBrokerLive(broker: BrokerId): boolean;
+  /** True if a peer's address refuses connections. A peer that is merely silent may be working with the others. */
+  isBrokerDown(broker: BrokerId): boolean;
   /** True if a peer's heartbeats report stalled flushes, because its disk hangs or is completely full. */
   isBrokerStalled(broker: BrokerId): boolean;
   onBrokerStalled(listener: () => void): void;

@@ -26,7 +26,7 @@ import type { Assembly } from './assemble.ts';
 import { assemble } from './assemble.ts';
 import type { BrokerMachine } from './broker-machine.ts';
 import { ClientFront } from './client-front.ts';
-import { suspendWhileStale, untilMetadataIsCurrent } from './current-metadata.ts';
+import { admitClientsOnceCaughtUp, suspendWhileStale, untilMetadataIsCurrent } from './current-metadata.ts';
 import { Membership } from './membership.ts';
 import type { Observer } from './observe-broker.ts';
 import { memoryPools, observeBroker } from './observe-broker.ts';
@@ -34,6 +34,9 @@ import { Shutdown } from './shutdown.ts';
 import type { StartContext } from './start-context.ts';
 import { takePart } from './take-part.ts';
 import { WalVolume } from './wal-volume.ts';
+
+/** How long a stopping broker waits to hear from its successors, whom its clients will ask for. */
+const SUCCESSOR_WAIT_MS = 1_000;
 
 export class BrokerInstance {
   readonly #context: StartContext;
@@ -100,7 +103,7 @@ export class BrokerInstance {
     return front.listener?.port ?? config.listeners[0]!.port;
   }
 
-  /** Resolves when clients are served. A new cluster first waits for its other voters. */
+  /** Resolves when clients can connect. A new cluster first waits for its other voters. */
   async start(): Promise<void> {
     const context = this.#context;
     const { config, machine, space, walVolume, shutdown } = context;
@@ -155,6 +158,7 @@ export class BrokerInstance {
     for (const each of parts) await each.beforeServing?.();
     await listener.open();
     if (!shutdown.hasBegun) front.gateway?.start();
+    admitClientsOnceCaughtUp(context, services.controller);
     suspendWhileStale(context, services.controller, listener);
     for (const coordinator of coordinators) {
       coordinator.start();
@@ -168,6 +172,7 @@ export class BrokerInstance {
     services.stop();
     partitions.stop();
     await driver.transferAll(config['shutdown.transfer.timeout.ms']);
+    await services.controller.awaitElections(SUCCESSOR_WAIT_MS);
     await services.controller.routes.depart();
     await front.close();
     services.close();

@@ -20,6 +20,7 @@ import type { AnyHandler, HandlerTable } from '../broker/network/dispatch.ts';
 import { MemoryBudget } from '../broker/network/memory-budget.ts';
 import { RateLimitedLog } from '../broker/network/rate-limited-log.ts';
 import { SaslServers } from '../broker/network/sasl-servers.ts';
+import { StartGate } from '../broker/network/start-gate.ts';
 import type { PauseFence } from '../broker/recovery/pause-fence.ts';
 import { AclWait } from '../broker/security/acl-wait.ts';
 import { AuditLog } from '../broker/security/audit-log.ts';
@@ -52,6 +53,7 @@ export class ClientFront {
   readonly requests = new RequestMetrics();
   readonly denials = new DenialMetrics();
   readonly logins: LoginMetrics;
+  readonly gate = new StartGate();
   readonly records = new RecordCounters();
   readonly fetchSessions: FetchSessions;
   readonly requestMemory: MemoryBudget;
@@ -224,6 +226,7 @@ export class ClientFront {
         timers,
         quotas,
         authorizer,
+        gate: this.gate,
         holdsRequests: (retry) => aclWait.holds(retry),
         holdsResponses: (retry) => fence.holds(retry),
         onDenied: (denial) => this.#denied(denial),

@@ -1,6 +1,7 @@
-/** Keeps clients away from a broker whose users and ACLs may be out of date. */
+/** Keeps clients away from a broker whose metadata may be out of date. */
 
 import type { Cluster } from '../broker/cluster/cluster.ts';
+import type { ClusterController } from '../broker/cluster/controller/cluster-controller.ts';
 import { securityLevelRefusal } from '../broker/cluster/controller/level-refusals.ts';
 import { MetadataFreshness } from '../broker/cluster/metadata/metadata-freshness.ts';
 import type { ClientListener } from '../broker/network/client-listener.ts';
@@ -41,6 +42,20 @@ export async function untilMetadataIsCurrent(
     if (isCurrent && (hasUsers || !needsFirstUsers)) return;
     await sleep(timers, RETRY_MS);
   }
+}
+
+export function admitClientsOnceCaughtUp(
+  { machine: { timers }, front, shutdown, fail }: StartContext,
+  cluster: ClusterController,
+): void {
+  shutdown.first(front.gate.admitToolsSoon(timers));
+  const admit = async (): Promise<void> => {
+    while (!shutdown.hasBegun && !cluster.hasCaughtUp) await cluster.catchUp();
+    if (shutdown.hasBegun) return;
+    front.gateway?.invite();
+    front.gate.open();
+  };
+  admit().catch(fail);
 }
 
 export function suspendWhileStale(

@@ -20,6 +20,7 @@ import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
 import { LEASE_CANARIES } from './lease-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
 import { LIST_CANARIES } from './list-canaries.ts';
+import { OUTAGE_CANARIES } from './outage-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
 import { QUEUE_CANARIES } from './queue-canaries.ts';
 import { SCHEDULER_CANARIES } from './scheduler-canaries.ts';
@@ -1841,6 +1842,7 @@ export const CANARIES: readonly Canary[] = [
   },
   ...TRANSACTION_CANARIES,
   ...PROGRESS_CANARIES,
+  ...OUTAGE_CANARIES,
   ...FETCH_CANARIES,
   ...CARELESS_CANARIES,
   ...CONFIG_CANARIES,

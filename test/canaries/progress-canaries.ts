@@ -106,8 +106,8 @@ export const PROGRESS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'cutLink',
     file: 'src/broker/cluster/controller/cluster-controller.ts',
-    find: 'this.routes.leaderOf(groupId)',
-    replace: 'raft.leaderOf(groupId)',
+    find: 'this.routes.leaderOf(groupId)?.ready',
+    replace: 'raft.leaderOf(groupId)?.ready',
   },
   {
     name: 'cut-controller-hands-over-late',

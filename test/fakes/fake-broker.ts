@@ -443,6 +443,11 @@ export class FakeBroker {
       get isInMinority() {
         return 2 * live.size <= image.brokers.size;
       },
+      get mayBeIsolated() {
+        return this.isInMinority;
+      },
+      hasCaughtUp: true,
+      leaderHistory: { presumedLeaderOf: () => undefined, hasChangedWithin: () => false },
       isDegraded: () => false,
       addressOf: (broker) => {
         const { host, port, rack } = image.brokers.get(broker)!;

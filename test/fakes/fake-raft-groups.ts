@@ -238,6 +238,10 @@ export class FakeRaftGroups implements RaftGroups {
     return 0;
   }
 
+  isBrokerDown(): boolean {
+    return false;
+  }
+
   isBrokerStalled(): boolean {
     return false;
   }

@@ -53,6 +53,7 @@ export function fakeTransactions({
     nowMs: () => 0,
     shardOf: () => shard,
     shards: () => [shard],
+    listingError: () => 0,
     locate: async () => ({ brokerId: cluster.brokerId, host: 'host1', port: 9001, rack: null }),
   };
   return coordinator as TransactionCoordinator;

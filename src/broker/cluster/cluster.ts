@@ -1,14 +1,14 @@
 /** The interface that request handlers use to read metadata, change it and find local partitions. */
 
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { LeaderAnnouncement, RaftGroups } from '../../raft/raft-group.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import type { Client } from '../security/authorizer.ts';
 import type { Outcome } from './controller/change-outcomes.ts';
 import type { ConfigChange, NewTopic, NewTopicOutcome } from './controller/change-requests.ts';
 import type { ChangeKind, ChangeOf, ChangeResults, Payer } from './controller/metadata-change.ts';
-import type { MetadataImage, TopicImage } from './metadata/metadata-image.ts';
+import type { MetadataImage, PartitionPlacement, TopicImage } from './metadata/metadata-image.ts';
 
 export interface BrokerAddress {
   readonly host: string;
@@ -33,6 +33,13 @@ export interface Routes extends Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged'
   isReachable(broker: BrokerId): boolean;
 }
 
+export interface PastLeaders {
+  /** The leader to name for a partition without a reachable one. Undefined if this broker knows that it has none. */
+  presumedLeaderOf(placement: PartitionPlacement): LeaderAnnouncement | undefined;
+  /** Whether the group has lost or changed its leader within this time. Its first known leader is no change. */
+  hasChangedWithin(groupId: GroupId, durationMs: number): boolean;
+}
+
 export interface Cluster {
   readonly brokerId: BrokerId;
   readonly image: MetadataImage;
@@ -43,8 +50,13 @@ export interface Cluster {
   /** Brokers registered with a live session, this one included. */
   liveBrokers(): readonly BrokerId[];
   readonly routes: Routes;
-  /** True if this broker reaches no majority of the metadata voters, so that the others may be working without it. */
+  readonly leaderHistory: PastLeaders;
+  /** True once this broker has learned the metadata and the leaders as they were at its start, or later. */
+  readonly hasCaughtUp: boolean;
+  /** True if this broker reaches no majority of the metadata voters. */
   readonly isInMinority: boolean;
+  /** True in the minority, unless so many voters are known to be down that no majority can work without this broker. */
+  readonly mayBeIsolated: boolean;
   /** Whether a slow disk or a lack of CPU has lately made a broker, perhaps this one, much slower than the others. */
   isDegraded(broker: BrokerId): boolean;
   /** The advertised address. Undefined if the broker is not registered or has no such listener. */
@@ -88,6 +100,11 @@ export interface Cluster {
 
 export function isController(raft: RaftGroups): boolean {
   return raft.get(METADATA_GROUP_ID)?.isReady === true;
+}
+
+/** Whether a majority of the partition's replicas is reachable. */
+export function canElect(routes: Pick<Routes, 'isReachable'>, { replicas }: PartitionPlacement): boolean {
+  return 2 * replicas.filter(({ brokerId }) => routes.isReachable(brokerId)).length > replicas.length;
 }
 
 /** The live brokers, and those behind a cut link. */

@@ -22,6 +22,8 @@ import { partitionOf } from './partition-of.ts';
 
 export const GROUP_KEY_TYPE = 0;
 const CREATE_TIMEOUT_MS = 10_000;
+/** A client asks all brokers for their parts of a list within this time. */
+const LISTING_MS = 1_000;
 
 export interface CoordinatorCore {
   readonly cluster: Cluster;
@@ -197,18 +199,37 @@ export abstract class Coordinator<
     return this.#shards.values();
   }
 
+  /**
+   * The error for this broker's part of a list of all keys, which clients merge with the other brokers' parts. A
+   * partition is in no part while it has no leader, or if it moves between two responses. Every broker reports that,
+   * because Java's client repeats only the requests that failed.
+   */
+  listingError(): ErrorCode {
+    const { routes, leaderHistory, isInMinority } = this.core.cluster;
+    const groups = this.#topic?.partitions.map(({ groupId }) => groupId) ?? [];
+    if (groups.some((id) => leaderHistory.hasChangedWithin(id, LISTING_MS)))
+      return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+    const leaders = groups.map((id) => routes.leaderOf(id)?.leader);
+    const isPartial = leaders.some((leader) => leader === undefined || !routes.isReachable(leader));
+    return isPartial || (groups.length === 0 && isInMinority) ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NONE;
+  }
+
   leaderOf(key: string): BrokerId | undefined {
     const placement = this.#placementOf(key);
     return placement && this.core.cluster.routes.leaderOf(placement.groupId)?.leader;
   }
 
-  /** The broker that coordinates a key, at its address on a listener. */
-  async locate(key: string, listener: string): Promise<LocatedCoordinator | ErrorCode> {
+  /** The broker that coordinates a key, at its address on a listener. `mayPresume` allows a presumed leader. */
+  async locate(key: string, listener: string, mayPresume = false): Promise<LocatedCoordinator | ErrorCode> {
     const { cluster } = this.core;
     if (this.#topic === undefined && !(await this.#createOnce())) return ErrorCode.COORDINATOR_NOT_AVAILABLE;
-    const leader = this.leaderOf(key);
+    const known = this.leaderOf(key);
+    const placement = mayPresume ? this.#placementOf(key) : undefined;
+    const leader = known ?? (placement && cluster.leaderHistory.presumedLeaderOf(placement)?.leader);
     // A client that is sent to a dead broker retries much later, so the leader must also be listed in Metadata.
-    if (leader === undefined || !cluster.routes.isReachable(leader)) return ErrorCode.COORDINATOR_NOT_AVAILABLE;
+    const isListed =
+      leader !== undefined && (cluster.routes.isReachable(leader) || (mayPresume && cluster.isInMinority));
+    if (!isListed) return ErrorCode.COORDINATOR_NOT_AVAILABLE;
     const address = cluster.addressOf(leader, listener);
     return address === undefined ? ErrorCode.COORDINATOR_NOT_AVAILABLE : { brokerId: leader, ...address };
   }

@@ -131,7 +131,11 @@ export class Gateway {
     ];
   }
 
-  /** Call once clients can connect, because other brokers may then name this one as a gateway. */
+  /** Call once clients are served, because other brokers may then name this one as a gateway. */
+  invite(): void {
+    this.#parts.peers.invite();
+  }
+
   start(): void {
     const { peers, raft, offline } = this.#parts;
     peers.start();

@@ -103,9 +103,13 @@ export class PeerCalls {
     return this.#links.get(peer)?.status !== undefined && this.#options.raft.isBrokerLive(peer);
   }
 
+  invite(): void {
+    this.#isGateway = true;
+    this.announce();
+  }
+
   start(): void {
     const { channel, raft } = this.#options;
-    this.#isGateway = true;
     channel.listen({
       message: (from, bytes) => this.#received(from, new ByteReader(bytes, 0, bytes.length, Number.POSITIVE_INFINITY)),
       linkChanged: (peer) => this.#linkChanged(peer),

@@ -8,7 +8,7 @@ import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import { operationsOnCluster } from './authorized-operations.ts';
 import type { HandlerServices } from './handler-services.ts';
-import { listedBrokers, whenRegistered } from './listed-brokers.ts';
+import { listedBrokers } from './listed-brokers.ts';
 
 const ENDPOINT_BROKERS = 1;
 const NO_ADDRESS = { host: '', port: -1 };
@@ -31,20 +31,18 @@ export function describeClusterHandler(services: HandlerServices): AnyHandler {
           brokers: [],
         };
       }
-      return whenRegistered(services, () => {
-        const listed = listedBrokers(services, context);
-        if (listed === undefined) return undefined;
-        const { brokers, controllerId } = listed;
-        const online = brokers.filter(({ brokerId }) => cluster.routes.isReachable(brokerId));
-        return {
-          throttleTimeMs: 0,
-          errorCode: ErrorCode.NONE,
-          clusterId,
-          controllerId,
-          brokers: includeFencedBrokers ? [...online, ...fencedBrokers(services, listener)] : brokers,
-          ...(includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: operationsOnCluster(rights) } : {}),
-        };
-      });
+      const listed = listedBrokers(services, context);
+      if (listed === undefined) return undefined;
+      const { brokers, controllerId } = listed;
+      const online = brokers.filter(({ brokerId }) => cluster.routes.isReachable(brokerId));
+      return {
+        throttleTimeMs: 0,
+        errorCode: ErrorCode.NONE,
+        clusterId,
+        controllerId,
+        brokers: includeFencedBrokers ? [...online, ...fencedBrokers(services, listener)] : brokers,
+        ...(includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: operationsOnCluster(rights) } : {}),
+      };
     },
   });
 }

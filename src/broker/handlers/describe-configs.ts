@@ -50,7 +50,7 @@ export function describeConfigsHandler(services: HandlerServices): AnyHandler {
         resource.resourceType === CONFIG_RESOURCE.topic &&
         !forbidden.has(resource) &&
         !cluster.image.topics.has(resource.resourceName);
-      if (resources.some(isUnknown)) await cluster.refresh(REFRESH_TIMEOUT_MS);
+      const isCurrent = !resources.some(isUnknown) || (await cluster.refresh(REFRESH_TIMEOUT_MS));
       let groups = 0;
       return {
         throttleTimeMs: 0,
@@ -60,6 +60,10 @@ export function describeConfigsHandler(services: HandlerServices): AnyHandler {
           if (errorCode === undefined && resourceType === CONFIG_RESOURCE.group && ++groups > DESCRIBED_GROUPS_MAX) {
             const errorMessage = `A request can describe at most ${DESCRIBED_GROUPS_MAX} groups; ask for the others in another one`;
             return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage, resourceType, resourceName, configs: [] };
+          }
+          if (!isCurrent && isUnknown(resource)) {
+            const errorMessage = `This broker reaches no controller, and cannot tell whether topic ${resourceName} exists`;
+            return { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage, resourceType, resourceName, configs: [] };
           }
           if (errorCode === undefined) return describe(services, resource, request, context.apiVersion);
           return { errorCode, errorMessage: null, resourceType, resourceName, configs: [] };

@@ -48,13 +48,14 @@ export function describeTopicPartitionsHandler(services: HandlerServices): AnyHa
       const names = [...named].filter(isAhead).sort();
       const isMissing = (name: string): boolean =>
         context.rights.has(TOPIC.describe, name) && !cluster.image.topics.has(name) && isLegal(name);
-      if (names.some(isMissing)) await cluster.refresh(REFRESH_TIMEOUT_MS);
+      const isCurrent = !names.some(isMissing) || (await cluster.refresh(REFRESH_TIMEOUT_MS));
+      const absent = isCurrent ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.LEADER_NOT_AVAILABLE;
       const [found, failures]: [TopicImage[], TopicResponse[]] = [[], []];
       for (const name of names) {
         const topic = cluster.image.topics.get(name);
         if (!context.isAllowed(TOPIC.describe, name)) failures.push(failed(name, TOPIC.describe.errorCode));
         else if (topic !== undefined) found.push(topic);
-        else if (isLegal(name)) failures.push(failed(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
+        else if (isLegal(name)) failures.push(failed(name, absent));
         else failures.push(failed(name, ErrorCode.INVALID_TOPIC_EXCEPTION));
       }
       return page(services, request, context, found, failures);
@@ -66,11 +67,17 @@ export function describeTopicPartitionsHandler(services: HandlerServices): AnyHa
 function page(
   services: HandlerServices,
   { cursor, responsePartitionLimit }: DescribeTopicPartitionsRequest,
-  { listener, rights }: RequestContext,
+  context: RequestContext,
   sorted: readonly TopicImage[],
   failures: readonly TopicResponse[],
 ): DescribeTopicPartitionsResponse {
-  const describePartition = partitionDescriber(services, listener, ErrorCode.LISTENER_NOT_FOUND);
+  const { rights } = context;
+  const describePartition = partitionDescriber(
+    services,
+    describeTopicPartitionsApi.key,
+    context,
+    ErrorCode.LISTENER_NOT_FOUND,
+  );
   let room = Math.max(1, Math.min(responsePartitionLimit, services.config['max.request.partition.size.limit']));
   const topics: TopicResponse[] = [];
   const cutAt = (topicName: string, partitionIndex: number): DescribeTopicPartitionsResponse => ({

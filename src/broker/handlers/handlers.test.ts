@@ -120,17 +120,6 @@ describe('Metadata', () => {
     allowAutoTopicCreation: true,
   });
 
-  test('waits for the registration of a new broker instead of naming none', async () => {
-    const { cluster } = broker.services;
-    const registration = broker.brokers.get(cluster.brokerId)!;
-    broker.brokers.delete(cluster.brokerId);
-    const listening = vi.spyOn(cluster, 'onImageChanged').mockReturnValue(() => {});
-    const answer = ask(3, 12, wanted());
-    broker.brokers.set(cluster.brokerId, registration);
-    listening.mock.lastCall![0](cluster.image);
-    expect((await answer).brokers[0]).toMatchObject({ nodeId: 1 });
-  });
-
   test('names no leader or controller that lacks the listener of the client', async () => {
     broker.addTopic('t', [2]);
     const address = { host: 'a', port: 1, rack: null };

@@ -6,15 +6,13 @@ import type { RequestContext } from '../network/dispatch.ts';
 import { isOwnTool } from '../network/known-clients.ts';
 import type { HandlerServices } from './handler-services.ts';
 
-const REGISTRATION_WAIT_MS = 2_000;
-
 export interface ListedBrokers {
   readonly brokers: readonly (BrokerAddress & { readonly brokerId: BrokerId })[];
   readonly controllerId: BrokerId;
 }
 
 /**
- * The reachable brokers, followed by those of `lingering`.
+ * The reachable brokers, followed by those of `alsoListed`.
  *
  * Clients forget the brokers that are not listed, so a broker in the minority lists all. If it lacks an address for
  * that, it closes the connection and returns undefined, and the client asks another broker.
@@ -22,7 +20,7 @@ export interface ListedBrokers {
 export function listedBrokers(
   services: HandlerServices,
   context: RequestContext,
-  lingering: readonly BrokerId[] = [],
+  alsoListed: readonly BrokerId[] = [],
 ): ListedBrokers | undefined {
   const { cluster } = services;
   const addressed = (brokerId: BrokerId): ListedBrokers['brokers'] => {
@@ -30,7 +28,7 @@ export function listedBrokers(
     return address === undefined ? [] : [{ brokerId, ...address }];
   };
   const listsAll = cluster.isInMinority && !isOwnTool(context.clientId);
-  const others = (listsAll ? [...cluster.image.brokers.keys()] : lingering).filter(
+  const others = (listsAll ? [...cluster.image.brokers.keys()] : alsoListed).filter(
     (id) => !cluster.routes.isReachable(id),
   );
   if (listsAll && others.some((broker) => !isAddressKnown(services, broker, context.listener))) {
@@ -49,19 +47,4 @@ export function listedBrokers(
 /** A registration has the address of the first listener only. The others are learned from the broker itself. */
 function isAddressKnown({ cluster, config }: HandlerServices, broker: BrokerId, listener: string): boolean {
   return listener === config.advertised[0]!.name || cluster.routes.clientAddressesOf(broker) !== undefined;
-}
-
-/** A new broker starts listening just before it is registered, and clients fail on a broker list without it. */
-export function whenRegistered<T>({ cluster, timers }: HandlerServices, answer: () => T | Promise<T>): T | Promise<T> {
-  const isRegistered = (): boolean => cluster.image.brokers.has(cluster.brokerId);
-  if (isRegistered()) return answer();
-  return new Promise<void>((resolve) => {
-    const settle = (): void => {
-      unsubscribe();
-      timer.cancel();
-      resolve();
-    };
-    const timer = timers.after(REGISTRATION_WAIT_MS, settle);
-    const unsubscribe = cluster.onImageChanged(() => isRegistered() && settle());
-  }).then(answer);
 }

@@ -3,13 +3,15 @@
  *
  * - An unknown topic triggers a refresh from the controller, and then auto-creation if allowed. The response includes
  *   the new topic's leaders, so clients that do not retry work at once.
- * - An unknown leader is -1 with LEADER_NOT_AVAILABLE, never a guess.
+ *   Without a controller, this broker cannot know that the topic does not exist, and says LEADER_NOT_AVAILABLE.
+ * - A partition without a leader has -1 with LEADER_NOT_AVAILABLE, unless one is presumed (leader-history.ts).
  * - The list of all topics omits those that are still being created.
  */
 
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type MetadataRequest, type MetadataResponse, metadataApi } from '../../kafka-protocol/messages/metadata.ts';
+import { type BrokerId, brokerId } from '../../std/brands.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicImage } from '../cluster/metadata/metadata-image.ts';
 import { topicNameProblem } from '../cluster/metadata/topic-name.ts';
@@ -21,7 +23,7 @@ import { closeDeadEnd } from './dead-ends.ts';
 import { distinctBy } from './distinct.ts';
 import type { HandlerServices } from './handler-services.ts';
 import { lingeringBrokers } from './lingering-brokers.ts';
-import { listedBrokers, whenRegistered } from './listed-brokers.ts';
+import { listedBrokers } from './listed-brokers.ts';
 import { holdBackFor, mutationPayer } from './mutation-payer.ts';
 import { partitionDescriber } from './partition-describer.ts';
 
@@ -49,7 +51,7 @@ export function metadataHandler(services: HandlerServices): AnyHandler {
     access: [TOPIC.describe, TOPIC.create, CLUSTER.create, CLUSTER.describe],
     handle(request, context) {
       const topics = request.topics && distinctBy(request.topics, keyOf);
-      return whenRegistered(services, () => describe(services, { ...request, topics }, context));
+      return describe(services, { ...request, topics }, context);
     },
   });
 }
@@ -97,9 +99,10 @@ async function describeWithUnknown(
   const topics = request.topics ?? [];
   const mayCreate = request.allowAutoTopicCreation || apiVersion < 4;
   const isLegal = (topic: RequestedTopic): boolean => topic.name === null || topicNameProblem(topic.name) === undefined;
-  if (topics.some((topic) => !forbidden.has(topic) && isLegal(topic) && findTopic(cluster, topic) === undefined)) {
-    await cluster.refresh(REFRESH_TIMEOUT_MS);
-  }
+  const isMissing = (topic: RequestedTopic): boolean =>
+    !forbidden.has(topic) && isLegal(topic) && findTopic(cluster, topic) === undefined;
+  const isCurrent = !topics.some(isMissing) || (await cluster.refresh(REFRESH_TIMEOUT_MS));
+  const absent = (errorCode: ErrorCode): ErrorCode => (isCurrent ? errorCode : ErrorCode.LEADER_NOT_AVAILABLE);
   const failures = new Map<string, ErrorCode>();
   if (mayCreate && config['auto.create.topics.enable']) {
     const names = new Set<string>();
@@ -129,10 +132,10 @@ async function describeWithUnknown(
       if (topic !== undefined) return describeTopic(topic);
       // The name is nullable from v10 in requests, but only from v12 in responses.
       const name = requested.name ?? (apiVersion < NULL_NAME_FROM_VERSION ? '' : null);
-      if (topicId !== ZERO_UUID) return unknownTopic(ErrorCode.UNKNOWN_TOPIC_ID, name, topicId);
+      if (topicId !== ZERO_UUID) return unknownTopic(absent(ErrorCode.UNKNOWN_TOPIC_ID), name, topicId);
       if (requested.name === null) return unknownTopic(ErrorCode.INVALID_REQUEST, name, topicId);
       if (!isLegal(requested)) return unknownTopic(ErrorCode.INVALID_TOPIC_EXCEPTION, name, topicId);
-      return unknownTopic(failures.get(requested.name) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, name, topicId);
+      return unknownTopic(failures.get(requested.name) ?? absent(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), name, topicId);
     }),
   );
 }
@@ -177,10 +180,10 @@ function respond(
 ): MetadataResponse | undefined {
   const { cluster } = services;
   // Monitoring tools poll the list of all topics, and need it most during an outage.
-  const results = (): { readonly errorCode: number }[] =>
-    named?.length ? topics.flatMap((topic) => [topic, ...topic.partitions]) : [];
-  if (closeDeadEnd(services, metadataApi.key, context, results)) return undefined;
-  const listed = listedBrokers(services, context, lingeringBrokers(services, context));
+  const isUnsure = (): boolean => Boolean(named?.length) && topics.some((topic) => !hasKnownLeaders(cluster, topic));
+  if (closeDeadEnd(services, metadataApi.key, context, isUnsure)) return undefined;
+  const alsoListed = new Set([...lingeringBrokers(services, context), ...leadersIn(topics)]);
+  const listed = listedBrokers(services, context, [...alsoListed]);
   if (listed === undefined) return undefined;
   const { brokers, controllerId } = listed;
   return {
@@ -192,14 +195,28 @@ function respond(
   };
 }
 
+function hasKnownLeaders({ image, routes }: Cluster, { errorCode, name, partitions }: TopicResponse): boolean {
+  if ([{ errorCode }, ...partitions].some((each) => each.errorCode !== ErrorCode.NONE)) return false;
+  return image.topics.get(name!)!.partitions.every(({ groupId }) => routes.leaderOf(groupId) !== undefined);
+}
+
+function leadersIn(topics: readonly TopicResponse[]): Set<BrokerId> {
+  const leaders = new Set<BrokerId>();
+  for (const { partitions } of topics) {
+    for (const { leaderId } of partitions) if (leaderId !== -1) leaders.add(brokerId(leaderId));
+  }
+  return leaders;
+}
+
 function topicDescriber(
   services: HandlerServices,
   { includeTopicAuthorizedOperations }: MetadataRequest,
-  { rights, listener, apiVersion }: RequestContext,
+  context: RequestContext,
 ): (topic: TopicImage) => TopicResponse {
+  const { rights, apiVersion } = context;
   const unreachable =
     apiVersion < LISTENER_ERROR_FROM_VERSION ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.LISTENER_NOT_FOUND;
-  const describePartition = partitionDescriber(services, listener, unreachable);
+  const describePartition = partitionDescriber(services, metadataApi.key, context, unreachable);
   return (topic) => ({
     errorCode: ErrorCode.NONE,
     name: topic.name,

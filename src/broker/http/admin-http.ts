@@ -110,7 +110,8 @@ export class AdminHttp {
       if (isLearner && groupId !== METADATA_GROUP_ID) return this.#stillReplicating(groupId);
     }
     const unfilled = unfilledSuccessor(cluster, raft);
-    return unfilled === undefined ? undefined : this.#stillReplicating(unfilled);
+    if (unfilled !== undefined) return this.#stillReplicating(unfilled);
+    return cluster.hasCaughtUp ? undefined : { reason: 'It is still learning the metadata and the leaders: wait' };
   }
 
   #stillReplicating(groupId: GroupId): { readonly reason: string } {

@@ -13,7 +13,7 @@
 import { ApiKey, apiName } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { FrameParser } from '../../kafka-protocol/framing.ts';
-import { decodeRequest, decodeRequestPrefix, encodeResponse } from '../../kafka-protocol/headers.ts';
+import { decodeClientId, decodeRequest, decodeRequestPrefix, encodeResponse } from '../../kafka-protocol/headers.ts';
 import { type ApiVersionsRequest, apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
 import type { SaslAuthenticateResponse } from '../../kafka-protocol/messages/sasl-authenticate.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
@@ -36,6 +36,7 @@ import { isOwnTool } from './known-clients.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import type { RateLimitedLog } from './rate-limited-log.ts';
 import type { RequestObserver } from './request-observer.ts';
+import { START_WAIT_MS, type StartGate } from './start-gate.ts';
 
 const FRAME_SIZE_FIELD_BYTES = 4;
 /** After the grace period, a client that reads more slowly than this is disconnected. */
@@ -70,6 +71,7 @@ export interface ConnectionEnvironment {
   readonly observer: RequestObserver;
   readonly authorizer: Authorizer;
   readonly onDenied: (denial: Denial) => void;
+  readonly gate?: StartGate;
   /** True if requests must wait until `retry` is called. */
   readonly holdsRequests?: (retry: () => void) => boolean;
   /** True if responses must wait until `retry` is called. */
@@ -119,6 +121,8 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
   #lastActiveMs: number;
   /** The socket is not read until this time, because of a quota. */
   #mutedUntilMs = 0;
+  /** Since when its first request has waited at the {@link StartGate}. */
+  #heldSinceMs: number | undefined;
   #isMuted = false;
   #isPaused = false;
   #isAdvancing = false;
@@ -272,6 +276,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
 
   destroy(): void {
     this.#socket.destroy();
+    this.#environment.gate?.cancel(this.#resume);
     this.#environment.requestMemory.release(this.#unservedBytes);
     this.#unservedBytes = 0;
     this.#backlog = [];
@@ -287,10 +292,13 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     this.#onClosed(this);
   }
 
-  /** Returns a reason if the user was deleted, or the client is idle or reads too slowly. */
+  /** Returns a reason if the user was deleted, the broker cannot serve yet, or the client is idle or reads too slowly. */
   reasonToClose(nowMs: number): string | undefined {
     const reason = this.session?.reasonToClose;
     if (reason !== undefined) return reason;
+    if (nowMs - (this.#heldSinceMs ?? nowMs) > START_WAIT_MS) {
+      return 'This broker has not caught up since its start, so the client should ask another one';
+    }
     if (this.#bufferedResponseBytes > 0) {
       const allowedMs = READ_GRACE_MS + this.#bufferedResponseBytes / READ_RATE_MIN_BYTES_PER_MS;
       return nowMs - this.#oldestUnwrittenMs > allowedMs ? 'The client is not reading its responses' : undefined;
@@ -342,10 +350,18 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts, Direct
     return this.#inFlight.reduce((sum, { answer = [] }) => sum + sizeOf(answer), 0) < EARLY_RESPONSE_BYTES_MAX;
   }
 
-  /** Returns false if the request must wait for earlier ones. Throws {@link ProtocolError} if it is malformed. */
+  #isHeldAtGate(frame: Uint8Array): boolean {
+    const { gate, clock } = this.#environment;
+    const isHeld = gate !== undefined && !gate.isOpen && gate.holds(decodeClientId(frame), this.#resume);
+    this.#heldSinceMs = isHeld ? (this.#heldSinceMs ?? clock.monotonicMs()) : undefined;
+    return isHeld;
+  }
+
+  /** Returns false if the request must wait. Throws {@link ProtocolError} if it is malformed. */
   #dispatch(frame: Uint8Array): boolean {
     const isBareToken = this.session?.takesBareToken === true;
     const { apiKey, apiVersion, correlationId } = isBareToken ? BARE_TOKEN : decodeRequestPrefix(frame);
+    if (!isBareToken && this.#isHeldAtGate(frame)) return false;
     const handler = this.#environment.handlers.find(apiKey, apiVersion);
     const isPipelined = handler?.isPipelined === true;
     // After a disconnect, there is no need to wait for earlier responses.

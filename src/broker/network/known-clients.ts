@@ -122,6 +122,11 @@ export function mayBePlatformatic({ apiVersion, connection }: Sender): boolean {
   return connection.softwareName === PLATFORMATIC.softwareName;
 }
 
+/** The gateway of kafkajs has its own rules for a partition without a leader, and operators need the plain facts. */
+export function getsPresumedLeaders(apiKey: number, sender: Sender): boolean {
+  return !isKafkajs(apiKey, sender) && !isOwnTool(sender.clientId);
+}
+
 /** The command line or the console. Any client can claim this id, so it must grant no permission. */
 export function isOwnTool(clientId: string | null): boolean {
   return clientId === TOOL_CLIENT_ID;

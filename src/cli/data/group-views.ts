@@ -3,6 +3,7 @@
 import type { GroupLimits } from '../../client/admin/group-limits.ts';
 import { type CommittedOffset, committedOffsets } from '../../client/admin/group-positions.ts';
 import { type DescribedGroup, type GroupMember, type ListedGroup, listGroups } from '../../client/admin/groups.ts';
+import { failingIfPartial } from '../../client/admin/partial-list.ts';
 import {
   type GroupFailure,
   holdIn,
@@ -75,8 +76,15 @@ const CONFIGS: readonly Column<[string, string | null]>[] = [
   { title: 'VALUE', text: ([, value]) => value || '-' },
 ];
 
-export async function showGroups(client: KafkaClient, options: { json: boolean }): Promise<void> {
-  const groups = await listGroups(client);
+export function showGroups(client: KafkaClient, options: { json: boolean }): Promise<void> {
+  return failingIfPartial(async (onPartial) => showListed(client, await listGroups(client, onPartial), options));
+}
+
+async function showListed(
+  client: KafkaClient,
+  groups: readonly ListedGroup[],
+  options: { json: boolean },
+): Promise<void> {
   const offsets: CommittedOffset[][] = [];
   const shares = new Map<string, SharePosition[] | undefined>();
   const paused = new Set<string>();

@@ -94,7 +94,7 @@ async function deletableGroup(client: KafkaClient, name: string): Promise<Descri
   const { state, members } = described;
   if (members.length > 0) throw new RequestError(`Group ${name}`, ErrorCode.NON_EMPTY_GROUP, 'stop its members first');
   // Kafka describes Streams groups as dead, but lists them.
-  if (state === 'Dead' && (await listGroups(client)).every(({ group }) => group !== name))
+  if (state === 'Dead' && (await listGroups(client, () => undefined)).every(({ group }) => group !== name))
     throw new RequestError(`Group ${name} does not exist`, ErrorCode.GROUP_ID_NOT_FOUND);
   return described;
 }

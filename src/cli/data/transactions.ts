@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { failingIfPartial } from '../../client/admin/partial-list.ts';
 import {
   describeProducers,
   describeTransaction,
@@ -27,11 +28,13 @@ export function addTransactionCommands(program: Command): void {
   command('list', 'list open and completing transactions, oldest first')
     .option('--all', 'include transactional ids without an open transaction', false)
     .action((options: Options & { all: boolean }) =>
-      withClient(options, async (client) => {
-        const found = await listTransactions(client, options.all);
-        if (found.length > 0 || options.json) show(options, found, TRANSACTIONS);
-        else print(options.all ? 'There are no transactional ids' : 'No transaction is open');
-      }),
+      withClient(options, (client) =>
+        failingIfPartial(async (onPartial) => {
+          const found = await listTransactions(client, options.all, onPartial);
+          if (found.length > 0 || options.json) show(options, found, TRANSACTIONS);
+          else print(options.all ? 'There are no transactional ids' : 'No transaction is open');
+        }),
+      ),
     );
   command('describe', 'show a transaction and its partitions')
     .argument('<ID>')

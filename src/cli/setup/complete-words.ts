@@ -27,7 +27,7 @@ const TIMEOUT_SECONDS = 1;
 /** Keyed by placeholder. */
 const FROM_CLUSTER: Readonly<Record<string, (client: KafkaClient, typed: Typed) => Promise<string[]>>> = {
   TOPIC: async (client) => (await client.metadata(null)).topics.flatMap((each) => (each.isInternal ? [] : each.name!)),
-  GROUP: async (client) => (await listGroups(client)).map(({ group }) => group),
+  GROUP: async (client) => (await listGroups(client, () => undefined)).map(({ group }) => group),
   BROKER: brokerIds,
   KEY: async (client, typed) => (await configsOf(client, typed)).map(({ name }) => name),
   'KEY=VALUE': async (client, typed) =>

@@ -10,6 +10,7 @@ import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { type KafkaClient, UnsupportedApiError } from '../kafka-client.ts';
 import { expectNone } from '../request-error.ts';
 import { byName, type TopicPartition } from '../topic-partition.ts';
+import { expectListed, listingCode, type OnPartial } from './partial-list.ts';
 
 export interface ListedGroup {
   readonly group: string;
@@ -46,17 +47,21 @@ const NO_SHARE_GROUP: ReadonlySet<number> = new Set([
   ErrorCode.UNSUPPORTED_VERSION,
 ]);
 
-export async function listGroups(client: KafkaClient): Promise<ListedGroup[]> {
+export async function listGroups(client: KafkaClient, onPartial?: OnPartial): Promise<ListedGroup[]> {
   const { brokers } = await client.metadata([]);
-  const lists = await Promise.all(brokers.map(({ nodeId }) => listGroupsOf(client, nodeId)));
+  const lists = await Promise.all(brokers.map(({ nodeId }) => listGroupsOf(client, nodeId, onPartial)));
   const distinct = new Map(lists.flat().map((listed) => [listed.group, listed]));
   return [...distinct.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
 }
 
 /** The groups that a broker coordinates. */
-export async function listGroupsOf(client: KafkaClient, broker: number): Promise<ListedGroup[]> {
-  const listed = await client.askBroker(broker, { api: listGroupsApi, body: {}, codeOf: ({ errorCode }) => errorCode });
-  expectNone('List of groups', listed.errorCode);
+export async function listGroupsOf(client: KafkaClient, broker: number, onPartial?: OnPartial): Promise<ListedGroup[]> {
+  const listed = await client.askBroker(broker, {
+    api: listGroupsApi,
+    body: {},
+    codeOf: ({ errorCode }) => listingCode(errorCode, onPartial),
+  });
+  expectListed('List of groups', listed.errorCode, onPartial);
   return listed.groups.map((each) => ({
     group: each.groupId,
     state: each.groupState,

@@ -7,6 +7,7 @@ import { listTransactionsApi } from '../../kafka-protocol/messages/list-transact
 import type { KafkaClient } from '../kafka-client.ts';
 import { expectNone } from '../request-error.ts';
 import { byName, nameOf, type TopicPartition } from '../topic-partition.ts';
+import { expectListed, listingCode, type OnPartial } from './partial-list.ts';
 
 const UNFINISHED = ['Ongoing', 'PrepareCommit', 'PrepareAbort'];
 const DESCRIBED_AT_ONCE = 1_000;
@@ -33,14 +34,18 @@ export interface KnownProducer extends TopicPartition {
 }
 
 /** Oldest first. `all` includes ids without an open transaction. */
-export async function listTransactions(client: KafkaClient, all: boolean): Promise<Transaction[]> {
+export async function listTransactions(
+  client: KafkaClient,
+  all: boolean,
+  onPartial?: OnPartial,
+): Promise<Transaction[]> {
   const found = await askCoordinators(client, async (broker) => {
     const { errorCode, transactionStates } = await client.askBroker(broker, {
       api: listTransactionsApi,
       body: { stateFilters: all ? [] : UNFINISHED, producerIdFilters: [] },
-      codeOf: (response) => response.errorCode,
+      codeOf: (response) => listingCode(response.errorCode, onPartial),
     });
-    expectNone('List of transactions', errorCode);
+    expectListed('List of transactions', errorCode, onPartial);
     return transactionStates.map(({ transactionalId }) => transactionalId);
   });
   const startOf = ({ startedMs }: Transaction): number => startedMs ?? Number.MAX_SAFE_INTEGER;

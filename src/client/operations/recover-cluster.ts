@@ -92,7 +92,8 @@ export async function recoverCluster(
 export async function groupsToRewind(client: KafkaClient, plan: RecoveryPlan): Promise<RewoundGroup[] | undefined> {
   if (!hasCoordinators(plan) || plan.metadata !== null) return undefined;
   return rewindGroups(client, plan.partitions.filter(isLossy), { isDryRun: true }).catch((error: unknown) => {
-    if (isDenial(error)) return undefined;
+    const isOffline = error instanceof RequestError && error.code === ErrorCode.COORDINATOR_NOT_AVAILABLE;
+    if (isOffline || isDenial(error)) return undefined;
     throw error;
   });
 }

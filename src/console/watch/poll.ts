@@ -168,8 +168,10 @@ function topicOf({
 }
 
 async function groupsOf(client: KafkaClient, coordinator: number): Promise<Group[]> {
+  // The poll reports an offline coordinator in `mayLackGroups`.
+  const all = await listGroupsOf(client, coordinator, () => undefined);
   // The record of what was sent again would look like an application that has stopped.
-  const listed = (await listGroupsOf(client, coordinator)).filter(({ group }) => !isResendGroup(group));
+  const listed = all.filter(({ group }) => !isResendGroup(group));
   if (listed.length === 0) return [];
   const names = listed.map(({ group }) => group);
   const [shares, offsets, described] = await Promise.all([

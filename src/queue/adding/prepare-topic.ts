@@ -12,10 +12,16 @@ const CONFIGS = { [DELAYS]: 'true', 'retention.unfinished.ms': `${30 * 86_400_00
 /** For Kafka, and below feature level 16. The cluster's default could be to compact the jobs. */
 const PLAIN_CONFIGS = { 'cleanup.policy': 'delete' };
 
+/** A broker without a controller cannot tell whether the topic exists. */
+function mayBeMissing({ topics }: Metadata): boolean {
+  const { errorCode } = topics[0]!;
+  return errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || errorCode === ErrorCode.LEADER_NOT_AVAILABLE;
+}
+
 export async function prepareTopic(client: KafkaClient, options: QueueOptions, known: Metadata): Promise<Metadata> {
   const { topic } = options;
-  const isMissing = known.topics[0]!.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-  if (isMissing) await create(client, options).catch(needs(`Create on topic ${topic}, which is missing`, [], 'queue'));
+  if (mayBeMissing(known))
+    await create(client, options).catch(needs(`Create on topic ${topic}, which is missing`, [], 'queue'));
   return expectAllowed(client, topic, 'write').catch(needs(`Write on topic ${topic}`, [], 'queue'));
 }
 

@@ -780,6 +780,10 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     return broker === this.brokerId ? this.diskFull : this.peers.get(broker)?.diskFull === true;
   }
 
+  isBrokerDown(broker: BrokerId): boolean {
+    return this.peers.get(broker)?.isDown === true;
+  }
+
   isBrokerLive(broker: BrokerId): boolean {
     return broker === this.brokerId || this.peers.get(broker)?.live === true;
   }

@@ -529,6 +529,13 @@ describe('GrpcTransport', () => {
     });
   });
 
+  it('no longer reports a broker as refused once its address is silent', async () => {
+    const a = await world.start(1);
+    await until(() => linkHistory(a, 2).at(-1) === 'refused');
+    a.endpoint.probe = (_address, _timeoutMs, done) => timers.after(1, () => done('unreachable'));
+    await until(() => linkHistory(a, 2).at(-1) === 'broken');
+  });
+
   it('reports a dead broker as refused behind a TCP proxy, which accepts and then closes', async () => {
     const proxy = await LossyProxy.listen(world.portOf(3), world.portOf(2));
     onTestFinished(() => proxy.close());

@@ -282,6 +282,8 @@ export class GrpcTransport implements Transport {
       this.#options.log.warn({ peer: peer.brokerId, host, port }, message);
     }
     if (peer.refusals >= peer.places.length) this.#report(peer, 'refused');
+    // Its process may have started again behind a network fault.
+    if (result === 'unreachable' && peer.reported === 'refused') this.#report(peer, 'broken');
     if (result === 'listening' && this.#dials(peer)) this.#dial(peer);
     else this.#retryLater(peer);
   }

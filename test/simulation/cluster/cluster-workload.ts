@@ -20,6 +20,7 @@ import { type ListKeys, SessionReader } from './fetch/session-reader.ts';
 import { GroupAssignments, GroupMember, OffsetRegister } from './group-clients.ts';
 import { EndOffsetReader, Follower, NO_TOPIC_ID, Poller } from './partition-reader.ts';
 import { PlainSender } from './plain-sender.ts';
+import { type PartitionCounts, RestartWatch } from './restart-watch.ts';
 import { RevocationWatch } from './revocations.ts';
 import { RogueSender } from './rogue-sender.ts';
 import { type SequencedProducer, SequencedSender } from './sequenced-sender.ts';
@@ -120,6 +121,7 @@ export class ClusterWorkload {
       }
       this.#startGroups();
       this.#startSessionReaders();
+      this.#watchRestarts();
       this.isRunning = true;
     });
   }
@@ -174,6 +176,17 @@ export class ClusterWorkload {
     const watch = new RevocationWatch(this.#context(200, 1, history, ADMIN_USER), guest, nodes);
     watch.start(fail);
     this.#groupActors.push(watch);
+  }
+
+  #watchRestarts(): void {
+    const { nodes, fail } = this.#options;
+    const acknowledged = (): PartitionCounts =>
+      new Map(this.#topics.filter(({ isVolatile }) => !isVolatile).map(({ name, keys }) => [name, keys.length]));
+    for (const node of nodes) {
+      const watch = new RestartWatch(this.#context(50), node, acknowledged);
+      watch.start(fail);
+      this.#groupActors.push(watch);
+    }
   }
 
   adminClient(): VirtualClient {

@@ -23,6 +23,17 @@ async function codes(cluster: FakeMetadataCluster, topics: readonly NewTopic[]):
   return (await create(cluster, topics)).map((outcome) => outcome.errorCode);
 }
 
+test('a new broker has not caught up before it is registered', async () => {
+  const cluster = await FakeMetadataCluster.start({ absent: 3 });
+  const { controller } = cluster.broker(3);
+  cluster.network.setLive(brokerId(3), true);
+  await cluster.time.settle(controller.catchUp());
+  expect(controller.hasCaughtUp).toBe(false);
+  await cluster.register(cluster.broker(3));
+  await cluster.time.settle(controller.catchUp());
+  expect(controller.hasCaughtUp).toBe(true);
+});
+
 describe('ClusterController.createTopics()', () => {
   test('responds once every broker knows the topic and a ready leader for each partition', async () => {
     const cluster = await FakeMetadataCluster.start();

@@ -16,10 +16,11 @@ import type { PartitionLog } from '../../partition/partition-log.ts';
 import { type Authorizer, NO_AUTHORIZER } from '../../security/authorizer.ts';
 import type { ClientQuotas } from '../../security/client-quotas.ts';
 import type { NewPartitions } from '../changes/create-partitions.ts';
-import type { BrokerAddress, Changed, ChangeOptions, Cluster } from '../cluster.ts';
+import { type BrokerAddress, type Changed, type ChangeOptions, type Cluster, canElect } from '../cluster.ts';
 import { BrokerRoutes } from '../membership/broker-routes.ts';
 import { hasLiveQuorum } from '../membership/election-advice.ts';
-import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
+import { LeaderHistory } from '../membership/leader-history.ts';
+import type { MetadataImage, PartitionPlacement, TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
 import { newTopicId } from '../metadata/topic-name.ts';
@@ -37,6 +38,9 @@ import { ProducerIdAllocator } from './producer-id-allocator.ts';
 /** Caps the client's timeout. */
 const TIMEOUT_MAX_MS = 300_000;
 const REPEAT_PAUSE_MS = 50;
+const CATCH_UP_ATTEMPT_MS = 2_000;
+/** How long a starting broker waits for a link to a possible leader, and then for an election. */
+const LEADER_WAIT_MS = { link: 1_000, election: 3_000 };
 
 export interface ClusterControllerOptions {
   readonly brokerId: BrokerId;
@@ -76,12 +80,14 @@ export class ClusterController implements Cluster {
   /** For the broker's own changes: registration, removals, reassignment and cluster time. */
   readonly changes: ChangeClient;
   readonly routes: BrokerRoutes;
+  readonly leaderHistory: LeaderHistory;
   readonly limits: readonly LimitMeter[];
   readonly #options: ClusterControllerOptions;
   readonly #waiters: ConditionWaiters;
   readonly #producerIds: ProducerIdAllocator;
   #topicList: TopicList;
   #isStarted = false;
+  #hasCaughtUp = false;
 
   constructor(options: ClusterControllerOptions) {
     this.#options = options;
@@ -89,6 +95,7 @@ export class ClusterController implements Cluster {
     const { brokerId, raft, stateMachine, registry, clock, timers, random, defaults } = options;
     this.#waiters = new ConditionWaiters(timers);
     this.routes = new BrokerRoutes(options);
+    this.leaderHistory = new LeaderHistory({ cluster: this, raft, clock });
     const executor = new ChangeExecutor({
       raft,
       stateMachine,
@@ -140,6 +147,27 @@ export class ClusterController implements Cluster {
     this.#topicList = this.#newTopicList();
   }
 
+  /** One attempt to reach {@link hasCaughtUp}. */
+  async catchUp(): Promise<void> {
+    // A new broker starts listening before it is registered, and clients fail on a broker list without it.
+    const isRegistered = await this.#waiters.until(() => this.image.brokers.has(this.brokerId), CATCH_UP_ATTEMPT_MS);
+    if (!isRegistered || !(await this.refresh(CATCH_UP_ATTEMPT_MS))) return;
+    await this.#awaitLeaders(() => true, LEADER_WAIT_MS.link);
+    await this.awaitElections(LEADER_WAIT_MS.election);
+    // Partitions that were added while this broker was offline are not being created, and must not be hidden.
+    this.#topicList = this.#newTopicList();
+    this.#hasCaughtUp = true;
+  }
+
+  /** Waits until this broker knows a leader of each partition that can elect one. */
+  async awaitElections(timeoutMs: number): Promise<void> {
+    await this.#awaitLeaders((placement) => canElect(this.routes, placement), timeoutMs);
+  }
+
+  get hasCaughtUp(): boolean {
+    return this.#hasCaughtUp;
+  }
+
   get image(): MetadataState {
     return this.#options.stateMachine.image;
   }
@@ -155,6 +183,12 @@ export class ClusterController implements Cluster {
   get isInMinority(): boolean {
     const membership = this.#options.raft.get(METADATA_GROUP_ID)?.membership;
     return membership !== undefined && !hasLiveQuorum(membership, (broker) => this.routes.isReachable(broker));
+  }
+
+  get mayBeIsolated(): boolean {
+    const { raft } = this.#options;
+    const mayWork = (broker: BrokerId): boolean => broker !== this.brokerId && !raft.isBrokerDown(broker);
+    return this.isInMinority && hasLiveQuorum(raft.get(METADATA_GROUP_ID)!.membership, mayWork);
   }
 
   addressOf(broker: BrokerId, listener: string): BrokerAddress | undefined {
@@ -429,6 +463,17 @@ export class ClusterController implements Cluster {
       );
       leaderless = leaderless.filter((groupId) => !this.#hasReadyLeader(groupId));
       return leaderless.length === 0;
+    }, timeoutMs);
+  }
+
+  #awaitLeaders(isAwaited: (placement: PartitionPlacement) => boolean, timeoutMs: number): Promise<boolean> {
+    const { restoredTopics, topics } = this.image;
+    let leaderless = [...topics.values()]
+      .filter(({ topicId }) => restoredTopics.get(topicId)?.isComplete !== false)
+      .flatMap(({ partitions }) => partitions);
+    return this.#waiters.until(() => {
+      leaderless = leaderless.filter(({ groupId }) => this.routes.leaderOf(groupId) === undefined);
+      return !leaderless.some(isAwaited);
     }, timeoutMs);
   }
 

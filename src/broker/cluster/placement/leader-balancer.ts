@@ -5,7 +5,7 @@
 
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { BackgroundTask } from '../../../std/background-task.ts';
-import type { BrokerId } from '../../../std/brands.ts';
+import { type BrokerId, METADATA_GROUP_ID } from '../../../std/brands.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
 import type { PartitionLog } from '../../partition/partition-log.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
@@ -43,6 +43,8 @@ export class LeaderBalancer {
   }
 
   async #run(): Promise<void> {
+    // A broker that has restarted without a controller serves no clients.
+    if (this.#options.raft.leaderOf(METADATA_GROUP_ID) === undefined) return;
     let transfers = 0;
     for (const log of [...this.#options.registry.all()]) {
       const target = this.#targetOf(log);

@@ -19,7 +19,7 @@ export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
       const hasState = matcher(statesFilter);
       const hasType = matcher(typesFilter);
       const groups = [];
-      let errorCode: ErrorCode = ErrorCode.NONE;
+      let errorCode = coordinator.listingError();
       for (const shard of coordinator.shards()) {
         const availability = shard.availability();
         // Otherwise a loading shard would make the list silently incomplete.

@@ -36,12 +36,13 @@ export function listTransactionsHandler(coordinator: TransactionCoordinator, mac
         if (durationFilter >= 0 && (partitions.length === 0 || nowMs - startedMs <= durationFilter)) return false;
         return rights.has(TRANSACTIONAL_ID.describe, transactionalId);
       };
-      let errorCode: ErrorCode = ErrorCode.NONE;
+      const answers = await Promise.all([...coordinator.shards()].map(readShard));
+      let errorCode = coordinator.listingError();
       const wanted: TransactionalId[][] = [];
-      for (const answer of await Promise.all([...coordinator.shards()].map(readShard))) {
-        // Otherwise a loading shard would make the list silently incomplete.
-        if (answer === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) errorCode = answer;
-        if (typeof answer !== 'number') wanted.push(answer.filter(isWanted));
+      for (const answer of answers) {
+        // Otherwise a shard that is loading, or has just been deposed, would make the list silently incomplete.
+        if (typeof answer === 'number') errorCode = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+        else wanted.push(answer.filter(isWanted));
       }
       const listed = transactionalIdPattern
         ? await matching(wanted.flat(), transactionalIdPattern, machine, context)
@@ -84,6 +85,7 @@ async function matching(
 
 function readShard(shard: TransactionShard): Promise<readonly TransactionalId[] | ErrorCode> {
   return new Promise((resolve) => {
+    if (shard.availability() === ErrorCode.NOT_COORDINATOR) return resolve([]);
     shard.read((errorCode, state) => resolve(errorCode === ErrorCode.NONE ? [...state.all()] : errorCode));
   });
 }

@@ -37,6 +37,8 @@ export class Peer implements AppendTarget {
   sizes: MessageSizes = { messageBytesMax: 0, partBytes: Number.POSITIVE_INFINITY };
   /** Heard within the liveness timeout and not refused. */
   live = false;
+  /** Its address refuses connections. */
+  isDown = false;
   lastHeardMs = Number.NEGATIVE_INFINITY;
   /** When each channel of the current link last received a message. */
   readonly channelHeardMs: [control: number, append: number, bulk: number, forward: number] = [0, 0, 0, 0];

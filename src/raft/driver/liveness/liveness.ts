@@ -74,6 +74,7 @@ export class Liveness {
     this.#context.metrics.linksUp++;
     peer.resetLink();
     peer.link = link;
+    peer.isDown = false;
     peer.clientAddresses = link.clientAddresses;
     peer.heardDelayMs = 0;
     peer.sizes = messageSizes(link, this.#context);
@@ -97,6 +98,7 @@ export class Liveness {
   }
 
   linkDown(peer: Peer, reason: LinkDownReason): void {
+    peer.isDown = reason === 'refused';
     if (peer.link !== undefined) {
       this.#context.metrics.linksLost++;
       peer.link = undefined;
