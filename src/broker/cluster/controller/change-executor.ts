@@ -35,6 +35,9 @@ import {
 } from './metadata-change.ts';
 import { metadataMeters } from './metadata-meters.ts';
 
+/** A change with so little time left stops waiting for voters, so that its client learns the cause. */
+const LAST_ATTEMPTS_MS = 500;
+
 export interface ClusterDefaults {
   /** num.partitions */
   readonly partitionCount: number;
@@ -141,7 +144,8 @@ export class ChangeExecutor {
         reason: `Broker ${change.broker.brokerId} does not support feature level ${featureLevel}`,
       };
     }
-    const awaited = change.kind === 'createTopics' ? awaitedVoters(context, change.topics) : [];
+    const mayWait = change.kind === 'createTopics' && request.timeoutMs > LAST_ATTEMPTS_MS;
+    const awaited = mayWait ? awaitedVoters(context, change.topics) : [];
     if (awaited.length > 0) {
       return { kind: 'refused', reason: `The new cluster waits for these brokers to register: ${awaited.join(', ')}` };
     }

@@ -63,15 +63,15 @@ describe('ClusterController.createTopics()', () => {
     expect(await cluster.time.settle(created)).toMatchObject([{ errorCode: ErrorCode.NONE }]);
   });
 
-  test('in a new cluster, names a voter that stays away, and does not wait if that cannot help', async () => {
+  test.each([
+    [2, ErrorCode.NONE, false],
+    [3, ErrorCode.INVALID_REPLICATION_FACTOR, true],
+    [4, ErrorCode.INVALID_REPLICATION_FACTOR, false],
+  ])('if a voter never registers, a replication factor of %i gets error %i', async (replicationFactor, code, waits) => {
     const cluster = await FakeMetadataCluster.start({ absent: 3 });
-    expect(await codes(cluster, [newTopic('pair', { replicationFactor: 2 })])).toEqual([ErrorCode.NONE]);
-    expect(await codes(cluster, [newTopic('wide', { replicationFactor: 4 })])).toEqual([
-      ErrorCode.INVALID_REPLICATION_FACTOR,
-    ]);
-    expect(await create(cluster, [newTopic('orders')])).toMatchObject([
-      { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: expect.stringContaining('brokers to register: 3') },
-    ]);
+    const startMs = cluster.time.now;
+    expect(await codes(cluster, [newTopic('orders', { replicationFactor })])).toEqual([code]);
+    expect(cluster.time.now - startMs > OPTIONS.timeoutMs / 2).toBe(waits);
   });
 
   test('of two concurrent creations of one name, exactly one succeeds', async () => {
