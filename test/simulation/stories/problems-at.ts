@@ -5,10 +5,9 @@ import { TOOL_CLIENT_ID } from '../../../src/kafka-protocol/tool-client-id.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { StoryCluster } from './story-cluster.ts';
 
-/** What `flotilla doctor` finds with this broker as its bootstrap server. */
-export async function problemsAt(cluster: StoryCluster, asked: SimulatedNode): Promise<readonly Finding[]> {
-  const { time, clients } = cluster;
-  const client = new KafkaClient({
+/** The client of the command line, with this broker as its bootstrap server. */
+export function toolAt({ time, clients }: StoryCluster, asked: SimulatedNode): KafkaClient {
+  return new KafkaClient({
     bootstrap: [{ host: '127.0.0.1', port: asked.port }],
     connect: ({ port }) => clients.connect(port),
     timers: time,
@@ -16,6 +15,10 @@ export async function problemsAt(cluster: StoryCluster, asked: SimulatedNode): P
     clientId: TOOL_CLIENT_ID,
     timeoutMs: 5_000,
   });
-  const { problems } = await cluster.step(diagnoseCluster(client));
+}
+
+/** What `flotilla doctor` finds with this broker as its bootstrap server. */
+export async function problemsAt(cluster: StoryCluster, asked: SimulatedNode): Promise<readonly Finding[]> {
+  const { problems } = await cluster.step(diagnoseCluster(toolAt(cluster, asked)));
   return problems;
 }

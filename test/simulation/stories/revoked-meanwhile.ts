@@ -23,7 +23,8 @@ export async function revokedMeanwhile(seed: number): Promise<void> {
   const users = { isStrict: false, quota: undefined };
   const cluster = new StoryCluster(seed, [1, 1, 1], {}, undefined, users);
   const { client, nodes, network, random, time } = cluster;
-  const guest = new VirtualClient({ ...client.options, user: 'guest' });
+  // Anybody can claim the client id of the command line, which a broker serves before it has caught up.
+  const guest = new VirtualClient({ ...client.options, user: 'guest' }).asTool();
   await cluster.form();
   const acl = { resourceType: 2, resourceName: TOPIC, principal: 'User:guest', host: '*', operation: 8 };
   await change(cluster, async (connection) => {

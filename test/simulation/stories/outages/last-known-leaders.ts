@@ -2,7 +2,10 @@
  * Two of three brokers are killed. The survivor keeps its clients, names leaders until there are new ones, and claims
  * neither that a topic does not exist nor that a list is complete. With a majority, an offline partition has no leader.
  */
+import { listGroups } from '../../../../src/client/admin/groups.ts';
+import { listTransactions } from '../../../../src/client/admin/transactions.ts';
 import type { Connection } from '../../../../src/client/connection.ts';
+import type { KafkaClient } from '../../../../src/client/kafka-client.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { describeConfigsApi } from '../../../../src/kafka-protocol/messages/describe-configs.ts';
 import { describeTopicPartitionsApi } from '../../../../src/kafka-protocol/messages/describe-topic-partitions.ts';
@@ -12,6 +15,7 @@ import { TOOL_CLIENT_ID } from '../../../../src/kafka-protocol/tool-client-id.ts
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { expectCode, WireClient } from '../kafkajs/wire-client.ts';
+import { toolAt } from '../problems-at.ts';
 import { StoryCluster } from '../story-cluster.ts';
 import { createListed, GROUP, LISTS } from './listed-keys.ts';
 
@@ -48,6 +52,7 @@ export async function lastKnownLeaders(seed: number): Promise<void> {
   }
   if ((await leaderOf('orders', tool)) !== -1) throw new Violation('An operator is shown a presumed leader');
   await cluster.step(expectDoubts(connection));
+  await cluster.step(expectPartialLists(toolAt(cluster, survivor)));
 
   returning.start();
   while (cluster.leaderOf('orders') === undefined) await expectLeader("between the majority's return and the election");
@@ -66,4 +71,12 @@ async function expectDoubts(connection: Connection): Promise<void> {
   for (const [name, list] of Object.entries(LISTS)) {
     expectCode(name, await list(connection), ErrorCode.COORDINATOR_NOT_AVAILABLE);
   }
+}
+
+async function expectPartialLists(tool: KafkaClient): Promise<void> {
+  let warnings = 0;
+  await listGroups(tool, () => warnings++);
+  await listTransactions(tool, true, () => warnings++);
+  if (warnings !== 2) throw new Violation('The command line does not learn that a list is partial');
+  if (await listGroups(tool).catch(() => undefined)) throw new Violation('A recovery would rewind only some groups');
 }
