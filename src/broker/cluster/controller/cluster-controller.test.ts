@@ -23,6 +23,17 @@ async function codes(cluster: FakeMetadataCluster, topics: readonly NewTopic[]):
   return (await create(cluster, topics)).map((outcome) => outcome.errorCode);
 }
 
+test('a new broker has not caught up before it is registered', async () => {
+  const cluster = await FakeMetadataCluster.start({ absent: 3 });
+  const { controller } = cluster.broker(3);
+  cluster.network.setLive(brokerId(3), true);
+  await cluster.time.settle(controller.catchUp());
+  expect(controller.hasCaughtUp).toBe(false);
+  await cluster.register(cluster.broker(3));
+  await cluster.time.settle(controller.catchUp());
+  expect(controller.hasCaughtUp).toBe(true);
+});
+
 describe('ClusterController.createTopics()', () => {
   test('responds once every broker knows the topic and a ready leader for each partition', async () => {
     const cluster = await FakeMetadataCluster.start();
@@ -37,6 +48,30 @@ describe('ClusterController.createTopics()', () => {
         expect(registry.get('orders', partition)?.groupId).toBe(groupId);
       }
     }
+  });
+
+  test.each([
+    ['a replication factor', {}],
+    ['the default replication factor', { replicationFactor: -1 }],
+    ['an assignment', { partitionCount: -1, replicationFactor: -1, assignments: [{ partition: 0, brokerIds: [3] }] }],
+  ])('in a new cluster, waits for the voter that %s needs', async (_, changes) => {
+    const cluster = await FakeMetadataCluster.start({ absent: 3 });
+    const created = cluster.broker(2).controller.createTopics([newTopic('orders', changes)], OPTIONS);
+    await cluster.time.runFor(1_000);
+    cluster.network.setLive(brokerId(3), true);
+    await cluster.register(cluster.broker(3));
+    expect(await cluster.time.settle(created)).toMatchObject([{ errorCode: ErrorCode.NONE }]);
+  });
+
+  test.each([
+    [2, ErrorCode.NONE, false],
+    [3, ErrorCode.INVALID_REPLICATION_FACTOR, true],
+    [4, ErrorCode.INVALID_REPLICATION_FACTOR, false],
+  ])('if a voter never registers, a replication factor of %i gets error %i', async (replicationFactor, code, waits) => {
+    const cluster = await FakeMetadataCluster.start({ absent: 3 });
+    const startMs = cluster.time.now;
+    expect(await codes(cluster, [newTopic('orders', { replicationFactor })])).toEqual([code]);
+    expect(cluster.time.now - startMs > OPTIONS.timeoutMs / 2).toBe(waits);
   });
 
   test('of two concurrent creations of one name, exactly one succeeds', async () => {
