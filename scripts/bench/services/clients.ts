@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
-import kafkajs, { type Kafka } from 'kafkajs';
+import kafkajs, { type Kafka, type KafkaConfig } from 'kafkajs';
 import { builtFile } from '../../../test/support/build.ts';
 import type { Context } from '../workload.ts';
 
@@ -11,13 +11,14 @@ export const PARTITIONS = 12;
 export const VALUE = 'x'.repeat(200);
 
 /** The repairs come from the bundle, as in an application, because tsx makes their source slower. */
-export function clientOf({ bootstrap }: Context, variant: Variant): Kafka {
+export function clientOf({ bootstrap }: Context, variant: Variant, config: Partial<KafkaConfig> = {}): Kafka {
   const library: Pick<typeof kafkajs, 'Kafka'> =
     variant === 'plain' ? kafkajs : createRequire(import.meta.url)(builtFile('kafkajs.cjs'));
   return new library.Kafka({
     clientId: randomUUID(),
     brokers: bootstrap.split(','),
     logLevel: kafkajs.logLevel.NOTHING,
+    ...config,
   });
 }
 

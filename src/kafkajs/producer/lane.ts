@@ -15,6 +15,8 @@ export interface Flight {
   readonly startMs: number;
   /** An upper bound before compression. */
   bytes: number;
+  /** The factor for its timeout. */
+  readonly patience: number;
 }
 
 export class Lane {
@@ -44,7 +46,7 @@ export class Lane {
   }
 
   open(): Flight {
-    const flight = { startMs: nowMs(), bytes: 0 };
+    const flight = { startMs: nowMs(), bytes: 0, patience: this.#patience };
     this.#flights.add(flight);
     this.newestMs = flight.startMs;
     return flight;
@@ -63,15 +65,15 @@ export class Lane {
   }
 
   /** A batch in doubt cannot be split, so it gets more time if the link has become slower. */
-  timeoutMsOf({ bytes }: Flight): number {
-    return Math.min(this.#timeoutMs * this.#patience, bytes / BYTES_PER_MS_MIN);
+  timeoutMsOf({ bytes, patience }: Flight): number {
+    return Math.min(this.#timeoutMs * patience, bytes / BYTES_PER_MS_MIN);
   }
 
   close(flight: Flight, outcome: 'response' | 'timeout' | 'other'): void {
     this.#flights.delete(flight);
     this.#bytes -= flight.bytes;
     if (outcome === 'timeout') {
-      this.#patience *= 2;
+      this.#patience = 2 * flight.patience;
       this.shareBytes = this.#shareBytesMin;
     } else if (outcome === 'response') {
       const growth = Math.min((this.#timeoutMs * SHARE_OF_TIMEOUT) / (nowMs() - flight.startMs), GROWTH_MAX);
