@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { linkPackage } from '../link-package.ts';
+import { linkPackage } from '../../support/link-package.ts';
 import { RunningProgram } from '../running-program.ts';
 import { LIBRARIES_TO_INSTALL, REPAIRED_KAFKAJS } from './clients.ts';
 
