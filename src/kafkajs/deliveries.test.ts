@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { EachMessagePayload, Producer, Transaction } from 'kafkajs';
 import { expect, test } from 'vitest';
 import { SLOW, watchedConsumer } from '../../test/support/repaired-consumer.ts';
@@ -145,6 +146,53 @@ test('a consumer goes on after its transaction has timed out', async () => {
       await transaction.abort();
     }
   });
+  await expectCopied(cluster, 'a');
+});
+
+test('a handler that is slower than the session timeout commits', async () => {
+  const properties = { 'group.min.session.timeout.ms': 500 };
+  const cluster = await clusterForTest({ brokers: 1, topics: { t: 1, out: 1 }, properties });
+  await cluster.produce('t', [{ value: 'a' }]);
+  const producer = await producerOf(cluster, 'slow');
+  const { run } = await watchedConsumer(cluster, { sessionTimeout: 1000 });
+  await run({ autoCommit: false, eachMessage: (position) => sleep(2000).then(() => copy(producer, position)) });
+  await expect.poll(() => valuesIn(cluster, 'out'), SLOW).toEqual(['a']);
+});
+
+test('records that are discarded with a fenced transaction are delivered again, without a rebalance', async () => {
+  const cluster = await clusterWith('a');
+  const buffer: Position[] = [];
+  const { producer, consumer, seen } = await copier(cluster, 'only', async (_, position) => void buffer.push(position));
+  await until(() => buffer.length === 1);
+  consumer.pause([{ topic: 't' }]);
+  await cluster.rebalance('g');
+  await until(() => seen.assignments.length === 2);
+  consumer.seek({ topic: 't', partition: 0, offset: '1' });
+  consumer.resume([{ topic: 't' }]);
+  await cluster.produce('t', [{ value: 'b' }]);
+  await until(() => buffer.length === 2);
+  await expect(copy(producer, buffer.splice(0)[0]!)).rejects.toThrow('Abort the transaction');
+  await expect.poll(() => buffer.map(({ message }) => `${message.value}`), SLOW).toEqual(['a', 'b']);
+  expect(seen.assignments).toHaveLength(2);
+});
+
+test('a transaction that waits for more records does not hold up its group after a rebalance', async () => {
+  const cluster = await clusterWith('a');
+  let open: Transaction | undefined;
+  const { seen } = await copier(cluster, 'only', async (producer, position) => {
+    const transaction = open ?? (await producer.transaction());
+    open = undefined;
+    try {
+      await fill(transaction, position);
+      if (`${position.message.value}` === 'last') await transaction.commit();
+      else open = transaction;
+    } catch {
+      await transaction.abort();
+    }
+  });
+  await until(() => open !== undefined);
+  await cluster.rebalance('g');
+  await until(() => seen.assignments.length === 2);
   await expectCopied(cluster, 'a');
 });
 

@@ -6,12 +6,14 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
-/** A consumer's membership from one join to the next. */
+/** A consumer's membership from one join, or return to its committed offsets, to the next. */
 export interface Generation {
   readonly memberId: string;
   readonly generationId: number;
-  /** A commit has had an unknown outcome, so the consumer does not know its position until it has rejoined. */
+  /** Its offsets cannot be committed, and its consumer goes back to those that are. */
   isVoid: boolean;
+  /** For a transaction that was fenced, or whose outcome is unknown. */
+  void(): void;
 }
 
 /** The records of one partition that a consumer has given to its handler in one generation. */
@@ -37,6 +39,8 @@ export interface Reader {
 export interface Writer {
   /** Ends a transaction that this producer's id has left open, unless one is in use. */
   release(): void;
+  /** Aborts the transaction in use, if it has offsets of this generation. */
+  abandon(generation: Generation): void;
 }
 
 interface Clients {
@@ -67,7 +71,7 @@ export function sourceOf(
   caller: Generation | undefined,
 ): Delivery | undefined {
   const covering = deliveries
-    .filter(({ firstOffset, endOffset }) => firstOffset <= offset && offset <= endOffset)
+    .filter(({ firstOffset, endOffset }) => firstOffset < offset && offset <= endOffset)
     .sort((a, b) => a.beganMs - b.beganMs);
   return (
     deliveries.find(({ generation }) => generation === caller) ??

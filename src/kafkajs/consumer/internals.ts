@@ -38,6 +38,7 @@ export interface OffsetManager {
   readonly generationId: number;
   readonly memberAssignment: Readonly<Record<string, readonly number[]>>;
   readonly resolvedOffsets: Readonly<Record<string, Readonly<Record<number, unknown>>>>;
+  clearAllOffsets(): void;
   resolveOffset(handled: TopicPartitionOffset): void;
 }
 
@@ -51,7 +52,7 @@ export interface ConsumerGroup {
   /** The time of the last heartbeat. */
   lastRequest: number;
   joinAndSync(): Promise<void>;
-  heartbeat(options: object): Promise<void>;
+  heartbeat(options: { interval: number }): Promise<void>;
   fetch(nodeId: string): Promise<Batch[]>;
   /** Each fetch starts with this. It applies the seeks of its partitions, and finds every missing position. */
   seekOffsets(partitions: object): Promise<void>;
@@ -67,11 +68,13 @@ export interface Runner {
   /** During a stop, this stays true until the handlers have ended. */
   readonly consuming: boolean;
   readonly autoCommit: boolean;
+  readonly heartbeatInterval: number;
   eachBatch: EachBatchHandler | null;
   /** `start` runs the fetchers until they are stopped, or until one fails. */
   readonly fetchManager: { start(): Promise<void>; stop(): Promise<void> };
   start(): Promise<void>;
   stop(): Promise<void>;
+  heartbeat(): Promise<void>;
   onCrash(error: KafkajsError): Promise<void>;
   fetch(nodeId: string): Promise<Batch[]>;
   autoCommitOffsets(): Promise<void> | undefined;

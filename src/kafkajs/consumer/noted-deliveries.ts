@@ -1,12 +1,11 @@
 /** Notes what a consumer gives to its handler, so that transactions can be fenced. See ../deliveries.ts. */
 import type { Batch, Consumer } from 'kafkajs';
-import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import { clients, type Delivery, type Generation, type Reader } from '../deliveries.ts';
-import { protocolError } from '../exchange.ts';
 import type { Load } from '../internals.ts';
 import { wrap } from '../wrap.ts';
-import type { ConsumerCluster, ConsumerGroup, OffsetManager, Runner } from './internals.ts';
+import { Generations } from './generations.ts';
+import type { ConsumerCluster, ConsumerGroup, Runner } from './internals.ts';
 
 /** For each partition. An application may commit a batch after its handler has ended. */
 const GENERATIONS_KEPT = 4;
@@ -19,18 +18,17 @@ export function noteDeliveries(
   load: Load,
 ): (runner: Runner) => void {
   const byPartition = new Map<string, Delivery[]>();
-  const generations = new WeakMap<OffsetManager, Generation>();
+  const generations = new Generations(load);
   const reader = {
     groupId,
     clusterId: undefined as Reader['clusterId'],
     deliveriesOf: (topic: string, partition: number): Delivery[] => byPartition.get(`${topic}/${partition}`) ?? [],
   };
 
-  function deliveryOf(batch: Batch, group: ConsumerGroup, origin: OffsetManager): Delivery {
-    const { memberId, generationId } = origin;
-    const generation = entryOf(generations, origin, () => ({ memberId, generationId, isVoid: false }));
+  function deliveryOf(batch: Batch, group: ConsumerGroup, generation: Generation): Delivery {
     const deliveries = entryOf(byPartition, `${batch.topic}/${batch.partition}`, () => []);
-    if (deliveries[0]?.generation !== generation) deliveries.unshift(newDelivery(batch, generation, group, origin));
+    if (deliveries[0]?.generation !== generation)
+      deliveries.unshift(newDelivery(batch, generation, group, generations));
     deliveries.splice(GENERATIONS_KEPT);
     const delivery = deliveries[0]!;
     delivery.firstOffset = Math.min(delivery.firstOffset, Number(batch.firstOffset()));
@@ -50,15 +48,17 @@ export function noteDeliveries(
 
   return (runner) => {
     const group = runner.consumerGroup;
-    const origins = new WeakMap<Batch, OffsetManager>();
+    const origins = new WeakMap<Batch, Generation>();
+    generations.follow(group);
     wrap(runner, 'fetch', async (fetch, nodeId) => {
-      const origin = group.offsetManager;
+      const origin = generations.currentOf(group);
       const batches = await fetch(nodeId);
       for (const batch of batches) origins.set(batch, origin);
       return batches;
     });
-    wrap(runner, 'handleBatch', (handle, batch) => {
+    wrap(runner, 'handleBatch', async (handle, batch) => {
       if (batch.isEmpty() || !runner.running) return handle(batch);
+      generations.stopIfVoid(origins.get(batch));
       reader.clusterId = cluster.brokerPool.metadata?.clusterId ?? reader.clusterId;
       clients.readers.add(reader);
       const delivery = deliveryOf(batch, group, origins.get(batch)!);
@@ -70,11 +70,6 @@ export function noteDeliveries(
         delivery.isOpen = false;
       });
     });
-    wrap(group, 'heartbeat', (heartbeat, options) =>
-      generations.get(group.offsetManager)?.isVoid
-        ? Promise.reject(protocolError(load, ErrorCode.ILLEGAL_GENERATION))
-        : heartbeat(options),
-    );
   };
 }
 
@@ -82,7 +77,7 @@ function newDelivery(
   { topic, partition }: Batch,
   generation: Generation,
   group: ConsumerGroup,
-  origin: OffsetManager,
+  generations: Generations,
 ): Delivery {
   return {
     generation,
@@ -93,11 +88,12 @@ function newDelivery(
     committedOffset: undefined,
     committed(offset: number): void {
       this.committedOffset = offset;
-      if (group.offsetManager !== origin) return;
+      if (!generations.isCurrent(generation)) return;
+      const { offsetManager } = group;
       group.cluster.markOffsetAsCommitted({ groupId: group.groupId, topic, partition, offset: `${offset}` });
       // If the handler fails after its commit, it must not get these records again.
-      if (this.isOpen && offset > Number(origin.resolvedOffsets[topic]?.[partition]))
-        origin.resolveOffset({ topic, partition, offset: `${offset - 1}` });
+      if (this.isOpen && offset > Number(offsetManager.resolvedOffsets[topic]?.[partition]))
+        offsetManager.resolveOffset({ topic, partition, offset: `${offset - 1}` });
     },
   };
 }

@@ -18,6 +18,7 @@ import { repairMovedLeader } from './moved-leader.ts';
 import { noteDeliveries } from './noted-deliveries.ts';
 import { forEachRunner } from './runner-hook.ts';
 import { repairSerialCommits } from './serial-commits.ts';
+import { repairSlowHandler } from './slow-handler.ts';
 import { repairStaleSocket } from './stale-socket.ts';
 import { repairUnstableOffsets } from './unstable-offsets.ts';
 
@@ -48,6 +49,7 @@ export function repairConsumer(consumer: Consumer, parts: Parts<ConsumerConfig>,
     repairSerialCommits(runner);
     repairFinalCrash(runner);
     repairLongWait(runner, parts);
+    repairSlowHandler(runner);
     noteDeliveriesOf(runner);
     repairMemberIdOf(runner);
     repairStopOf(runner);

@@ -47,9 +47,7 @@ export async function sourcedOffsets(
   const sources = readers.length > 0 ? byCluster.get(await clusterIdOf(kit)) : undefined;
   const offsets = wanted.map((each, at) => ({ ...each, groupId, source: sources?.[at] }));
   // An application may repeat all the offsets that it has ever had, including those of partitions that it has lost.
-  const news = offsets.filter(({ source, offset }) => source?.isOpen !== false || source.committedOffset !== offset);
-  if (news.some(({ source }) => source?.generation.isVoid)) throw protocolError(kit.load, ErrorCode.ILLEGAL_GENERATION);
-  return news;
+  return offsets.filter(({ source, offset }) => source?.isOpen !== false || source.committedOffset !== offset);
 }
 
 /** All offsets have the same generation. */

@@ -3,6 +3,9 @@
  * the offsets of a transaction for committed before it has ended.
  */
 import type { Offsets, ProducerBatch, RecordMetadata, Transaction } from 'kafkajs';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { callersGeneration, type Generation } from '../deliveries.ts';
+import { protocolError } from '../exchange.ts';
 import type { Cluster, KafkajsError } from '../internals.ts';
 import { OpenCalls } from './open-calls.ts';
 import type { ProducerKit } from './producer-kit.ts';
@@ -16,6 +19,9 @@ import { type SourcedOffset, sourcedOffsets } from './transaction-offsets.ts';
 const ABORT_GRACE_MS = 500;
 /** A transaction that has timed out gets these too. If the producer is really fenced, its next `transaction()` fails. */
 const MAYBE_FENCED = ['INVALID_PRODUCER_EPOCH', 'INVALID_PRODUCER_ID_MAPPING', 'INVALID_TXN_STATE'];
+const LEFT_GROUP = ['ILLEGAL_GENERATION', 'UNKNOWN_MEMBER_ID'];
+const LEFT_GROUP_MESSAGE =
+  'The consumer has rejoined or lost its session since it fetched these records. Abort the transaction, and they are delivered again. If that keeps happening, raise sessionTimeout and rebalanceTimeout above the time that the handler needs';
 
 /** Checks the arguments, and then sends. */
 export type Send = (requests: SharedRequests, batch: ProducerBatch) => Promise<RecordMetadata[]>;
@@ -37,6 +43,7 @@ export class OpenTransaction {
   readonly #calls = new OpenCalls();
   readonly #offsets: SourcedOffset[] = [];
   #state: 'active' | 'ended' | 'outcome unknown' = 'active';
+  #isAbandoned = false;
   #firstError: Error | undefined;
   /** Only an abort can follow it. */
   #fatalError: Error | undefined;
@@ -45,13 +52,25 @@ export class OpenTransaction {
     this.#epoch = epoch;
     this.#parts = parts;
     this.methods = {
-      ...withSend((batch) => this.#call(() => this.#calls.add(parts.send(epoch.requests, batch)))),
-      sendOffsets: (offsets) => this.#call(() => this.#calls.add(this.#sendOffsets(offsets))),
+      ...withSend((batch) => this.#add(() => parts.send(epoch.requests, batch))),
+      sendOffsets: (offsets) => this.#add(() => this.#sendOffsets(offsets)),
       commit: () => this.#call(() => this.#commit()),
       abort: () =>
         this.#state === 'outcome unknown' ? parts.allCalls.add(epoch.abort()) : this.#call(() => this.#abort()),
       isActive: () => this.#state === 'active',
     };
+  }
+
+  abandon(generation: Generation): void {
+    if (this.#state !== 'active' || this.#isAbandoned) return;
+    if (!this.#offsets.some(({ source }) => source?.generation === generation)) return;
+    this.#isAbandoned = true;
+    this.#epoch.cancel(this.#fence());
+    void this.#parts.allCalls.add(this.#epoch.abort());
+  }
+
+  #add<T>(work: () => Promise<T>): Promise<T> {
+    return this.#call(() => (this.#isAbandoned ? Promise.reject(this.#fence()) : this.#calls.add(work())));
   }
 
   async #call<T>(work: () => Promise<T>): Promise<T> {
@@ -67,9 +86,11 @@ export class OpenTransaction {
     try {
       if (!groupId || !topics) throw this.#error(groupId ? 'Missing offset topics' : 'Missing consumerGroupId');
       const offsets = await sourcedOffsets(this.#parts.kit, groupId, topics);
-      await this.#epoch.sendOffsets(groupId, offsets);
       for (const offset of offsets) this.#offsets.push(offset);
+      if (offsets.some(({ source }) => source?.generation.isVoid)) throw this.#fence();
+      await this.#epoch.sendOffsets(groupId, offsets);
     } catch (error) {
+      if (LEFT_GROUP.includes((error as KafkajsError).type!)) throw this.#fence(error as Error);
       this.#fatalError ??= error as Error;
       throw error;
     }
@@ -81,13 +102,13 @@ export class OpenTransaction {
     this.#fatalError ??= unseenError ?? (this.#epoch.hasLostSequence ? this.#firstError : undefined);
     if (this.#fatalError !== undefined) {
       this.#state = 'active';
-      throw this.#fatalError;
+      throw this.#isAbandoned ? this.#fence() : this.#fatalError;
     }
     try {
       await this.#epoch.commit();
     } catch (error) {
       this.#state = 'outcome unknown';
-      for (const { source } of this.#offsets) if (source !== undefined) source.generation.isVoid = true;
+      this.#voidGenerations();
       throw error;
     } finally {
       this.#parts.onEnd();
@@ -112,6 +133,17 @@ export class OpenTransaction {
     });
     await this.#epoch.abort();
     this.#parts.onEnd();
+  }
+
+  #fence(error: Error = protocolError(this.#parts.kit.load, ErrorCode.ILLEGAL_GENERATION)): Error {
+    this.#voidGenerations();
+    callersGeneration()?.void();
+    this.#fatalError ??= error;
+    return Object.assign(error, { message: LEFT_GROUP_MESSAGE });
+  }
+
+  #voidGenerations(): void {
+    for (const { source } of this.#offsets) source?.generation.void();
   }
 
   /** Waits for the calls that have been made, and returns the first of their errors. */

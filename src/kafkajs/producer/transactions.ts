@@ -1,6 +1,6 @@
 /** The transactions of one producer, one after another. */
 import type { Transaction } from 'kafkajs';
-import { clients, type Writer } from '../deliveries.ts';
+import { clients, type Generation, type Writer } from '../deliveries.ts';
 import type { Cluster } from '../internals.ts';
 import { OpenCalls } from './open-calls.ts';
 import type { ProducerKit } from './producer-kit.ts';
@@ -14,6 +14,7 @@ export class Transactions implements Writer {
   readonly #send: Send;
   readonly #calls = new OpenCalls();
   #epoch: TransactionEpoch | undefined;
+  #newest: OpenTransaction | undefined;
   #isOngoing = false;
   #releasing: Promise<unknown> | undefined;
   /** The id has had an epoch since this process started, which has aborted the transaction of any predecessor. */
@@ -42,7 +43,12 @@ export class Transactions implements Writer {
       throw error;
     }
     const parts = { kit: this.#kit, cluster: this.#cluster, send: this.#send, allCalls: this.#calls, onEnd };
-    return new OpenTransaction(this.#epoch, parts).methods;
+    this.#newest = new OpenTransaction(this.#epoch, parts);
+    return this.#newest.methods;
+  }
+
+  abandon(generation: Generation): void {
+    this.#newest?.abandon(generation);
   }
 
   release(): void {
