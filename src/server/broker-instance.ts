@@ -171,6 +171,7 @@ export class BrokerInstance {
     const { config, machine, walVolume, front } = this.#context;
     services.stop();
     partitions.stop();
+    await services.controller.routes.resign();
     await driver.transferAll(config['shutdown.transfer.timeout.ms']);
     await services.controller.awaitElections(SUCCESSOR_WAIT_MS);
     await services.controller.routes.depart();

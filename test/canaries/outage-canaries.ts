@@ -34,6 +34,15 @@ export const OUTAGE_CANARIES: readonly Canary[] = [
     replace: 'isMajorityNew',
   },
   {
+    name: 'balances-onto-stopping-broker',
+    bug: 'A stopping broker gets its leaderships back, and its partitions then have no leader',
+    harness: 'story',
+    story: 'stopDuringBalancing',
+    file: 'src/broker/cluster/placement/leader-balancer.ts',
+    find: 'routes.isStopping(preferred.brokerId)',
+    replace: 'false',
+  },
+  {
     name: 'partial-list-without-error',
     bug: 'ListGroups omits the groups of a coordinator that moves',
     harness: 'story',

@@ -12,7 +12,7 @@ import { REACH } from '../../src/broker/cluster/controller/controller-handover.t
 import { QUORUM } from '../../src/broker/cluster/controller/quorum-reporter.ts';
 import { MEMBERSHIP } from '../../src/broker/cluster/membership/broker-registrar.ts';
 import { DESCRIBE, RELAY } from '../../src/broker/cluster/membership/broker-routes.ts';
-import { DEPART } from '../../src/broker/cluster/membership/departures.ts';
+import { DEPART, RESIGN } from '../../src/broker/cluster/membership/departures.ts';
 import { PREFER } from '../../src/broker/cluster/placement/preferred-leaders.ts';
 import { WALL_CLOCK } from '../../src/broker/cluster/time/cluster-clock.ts';
 import { CLIENT_STARTS } from '../../src/broker/gateway/client-starts.ts';
@@ -120,6 +120,7 @@ golden(
   [{ errorCodes: [0] }, '{"errorCodes":[0]}'],
 );
 golden(DEPART, [{ brokerId }, '{"brokerId":2}'], EMPTY);
+golden(RESIGN, [{ brokerId }, '{"brokerId":2}'], EMPTY);
 golden(DESCRIBE, EMPTY, [
   { addresses: [], leaderships: [{ groupId: group, leader: brokerId, term, ready: true, inSync: [brokerId] }] },
   '{"addresses":[],"leaderships":[{"groupId":7,"leader":2,"term":4,"ready":true,"inSync":[2]}]}',

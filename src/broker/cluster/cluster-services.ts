@@ -138,7 +138,7 @@ export class ClusterServices {
       replicasWanted: (topic) => options.replicasWanted?.(topic.name),
       fail,
     });
-    const balancer = new LeaderBalancer({ brokerId, raft, registry, stateMachine, clock, timers, fail });
+    const balancer = new LeaderBalancer({ brokerId, raft, routes, registry, stateMachine, clock, timers, fail });
     const handover = new ControllerHandover({ brokerId, raft, stateMachine, timers, log: options.log, fail });
     routes.onCut = () => handover.task.trigger();
     const clusterClock = new ClusterClock({

@@ -31,7 +31,8 @@ export const CLIENTS: readonly Client[] = [
   ...inBothModes(REPAIRED_KAFKAJS, 'kafkajs with the repairs'),
   idempotentByDefault('java', 'Java'),
   ...inBothModes('librdkafka'),
-  idempotentByDefault('kafka-python'),
+  // It is chance whether its consumer meets two refused connections in a row, which ends it.
+  { ...idempotentByDefault('kafka-python'), label: 'kafka-python (idempotent by default), 4 copies', copies: 4 },
   ...inBothModes('aiokafka'),
   // It is chance whether a short fault meets a writer's poll of the metadata, or a reader's commit.
   {

@@ -13,7 +13,7 @@ import { binary, compactString, type Layout, remainingBytes, struct, uvarint } f
 import { definePeerService, emptyJson, json } from '../../calls/peer-service.ts';
 import type { Routes } from '../cluster.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
-import { Departures } from './departures.ts';
+import { Departures, RESIGN, RESIGNATION_MS } from './departures.ts';
 
 /** Passes a request on, and returns the far broker's response. */
 export const RELAY = definePeerService({
@@ -61,6 +61,7 @@ export class BrokerRoutes implements Routes {
   onCut: () => void = () => undefined;
   readonly #options: BrokerRoutesOptions;
   readonly #departures: Departures;
+  readonly #resignations: Departures;
   readonly #searches = new Map<BrokerId, Search>();
   readonly #detours = new Map<BrokerId, Detour>();
   /** Addresses that are newer than the broker's last handshake. They outlast the detour. */
@@ -71,6 +72,7 @@ export class BrokerRoutes implements Routes {
   constructor(options: BrokerRoutesOptions) {
     this.#options = options;
     this.#departures = new Departures(options);
+    this.#resignations = new Departures(options, RESIGN, RESIGNATION_MS);
     const { raft, stateMachine } = options;
     DESCRIBE.serve(raft, () => this.#describe());
     RELAY.serve(raft, ({ to, service, payload, timeoutMs }) => {
@@ -91,6 +93,15 @@ export class BrokerRoutes implements Routes {
   stop(): void {
     this.#isRunning = false;
     this.#review();
+  }
+
+  /** Resolves when the linked peers no longer hand leaderships to this broker. */
+  resign(): Promise<void> {
+    return this.#resignations.announce(this.#peers().filter((id) => this.#hasLink(id)));
+  }
+
+  isStopping(broker: BrokerId): boolean {
+    return this.#resignations.has(broker) || this.#departures.has(broker);
   }
 
   /** Resolves when the linked peers no longer name this broker to clients. */

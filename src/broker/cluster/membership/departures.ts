@@ -1,5 +1,6 @@
 /**
- * A stopping broker tells its peers before it closes its clients' connections, so that they stop listing it.
+ * A stopping broker tells its peers before it closes its clients' connections, so that they stop listing it. It also
+ * tells them before it hands over its leaderships, so that they give it none back.
  *
  * Those clients ask for Metadata at once, while the broker still finishes its writes and counts as live. If librdkafka
  * finds it listed, it keeps reconnecting with a growing backoff, and reads up to 10 s late after the broker's return.
@@ -15,10 +16,17 @@ export const DEPART = definePeerService({
   response: emptyJson,
 });
 
+export const RESIGN: typeof DEPART = definePeerService({
+  name: 'peer.resign',
+  request: json<{ readonly brokerId: BrokerId }>(),
+  response: emptyJson,
+});
+
 /** The longest that a silent peer delays a stop. */
 const ANNOUNCE_TIMEOUT_MS = 250;
 /** A replacement on another data directory counts as no start, so a departure must also expire. */
 const DEPARTURE_MS = 5_000;
+export const RESIGNATION_MS = 60_000;
 
 export interface DeparturesOptions {
   readonly brokerId: BrokerId;
@@ -29,12 +37,16 @@ export interface DeparturesOptions {
 
 export class Departures {
   readonly #options: DeparturesOptions;
+  readonly #service: typeof DEPART;
+  readonly #durationMs: number;
   readonly #heardAtMs = new Map<BrokerId, number>();
 
-  constructor(options: DeparturesOptions) {
+  constructor(options: DeparturesOptions, service = DEPART, durationMs = DEPARTURE_MS) {
     this.#options = options;
+    this.#service = service;
+    this.#durationMs = durationMs;
     const { raft, clock } = options;
-    DEPART.serve(raft, ({ brokerId }) => {
+    service.serve(raft, ({ brokerId }) => {
       this.#heardAtMs.set(brokerId, clock.monotonicMs());
       return {};
     });
@@ -44,7 +56,7 @@ export class Departures {
   /** A peer that misses this, or runs an earlier release, lists this broker until its link is gone. */
   async announce(peers: readonly BrokerId[]): Promise<void> {
     const { raft, brokerId, timers } = this.#options;
-    const calls = peers.map((peer) => DEPART.call(raft, peer, { brokerId }, ANNOUNCE_TIMEOUT_MS));
+    const calls = peers.map((peer) => this.#service.call(raft, peer, { brokerId }, ANNOUNCE_TIMEOUT_MS));
     await new Promise<void>((resolve) => {
       // A Raft driver that has failed settles no call.
       const timer = timers.after(ANNOUNCE_TIMEOUT_MS, resolve);
@@ -60,6 +72,6 @@ export class Departures {
     if (heardAtMs === undefined) return false;
     const ageMs = this.#options.clock.monotonicMs() - heardAtMs;
     // A quick restart can leave the broker live throughout.
-    return ageMs < DEPARTURE_MS && this.#options.raft.startsOf(broker, ageMs) === 0;
+    return ageMs < this.#durationMs && this.#options.raft.startsOf(broker, ageMs) === 0;
   }
 }

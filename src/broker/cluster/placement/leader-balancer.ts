@@ -1,6 +1,6 @@
 /**
  * Returns leadership to the preferred (first) replica, so that a restarted broker gets its share back. Transfers run
- * one at a time, and only to an in-sync voter that has been up for a while and is not slow.
+ * one at a time, and only to an in-sync voter that has been up for a while and is neither slow nor stopping.
  */
 
 import type { RaftGroups } from '../../../raft/raft-group.ts';
@@ -8,6 +8,7 @@ import { BackgroundTask } from '../../../std/background-task.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../../std/brands.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
 import type { PartitionLog } from '../../partition/partition-log.ts';
+import type { BrokerRoutes } from '../membership/broker-routes.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
 import type { PartitionRegistry } from '../partition-registry.ts';
 
@@ -21,6 +22,7 @@ const TRANSFERS_PER_PASS_MAX = 200;
 export interface LeaderBalancerOptions {
   readonly brokerId: BrokerId;
   readonly raft: RaftGroups;
+  readonly routes: Pick<BrokerRoutes, 'isStopping'>;
   readonly registry: PartitionRegistry;
   readonly stateMachine: MetadataStateMachine;
   readonly clock: Clock;
@@ -57,10 +59,11 @@ export class LeaderBalancer {
 
   /** The broker to transfer leadership to, if any. */
   #targetOf({ group, topicId, partition }: PartitionLog): BrokerId | undefined {
-    const { brokerId, raft, stateMachine } = this.#options;
+    const { brokerId, raft, routes, stateMachine } = this.#options;
     if (group.role !== 'leader' || !group.isReady) return undefined;
     const preferred = stateMachine.image.topicById(topicId)?.partitions[partition]?.replicas[0];
     if (preferred === undefined || preferred.brokerId === brokerId) return undefined;
+    if (routes.isStopping(preferred.brokerId)) return undefined;
     if (raft.isBrokerDegraded(preferred.brokerId) || raft.delayOf(preferred.brokerId) > DELAY_MS_MAX) return undefined;
     const { voters, votersOutgoing, learners } = group.membership;
     // A new leader would restart the learner's snapshot transfer.

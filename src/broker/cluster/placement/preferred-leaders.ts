@@ -11,7 +11,7 @@ import type { Clock } from '../../../std/environment.ts';
 import { groupBy } from '../../../std/group-by.ts';
 import { definePeerService, json } from '../../calls/peer-service.ts';
 import type { PartitionLog } from '../../partition/partition-log.ts';
-import type { Routes } from '../cluster.ts';
+import type { BrokerRoutes } from '../membership/broker-routes.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
 import type { PartitionRegistry } from '../partition-registry.ts';
 
@@ -27,7 +27,7 @@ const MARGIN_MS = 100;
 export interface PreferredLeadersOptions {
   readonly brokerId: BrokerId;
   readonly raft: Pick<RaftGroups, 'serve' | 'isBrokerLive'>;
-  readonly routes: Pick<Routes, 'leaderOf' | 'request'>;
+  readonly routes: Pick<BrokerRoutes, 'leaderOf' | 'request' | 'isStopping'>;
   readonly registry: PartitionRegistry;
   readonly stateMachine: MetadataStateMachine;
   readonly clock: Clock;
@@ -85,12 +85,13 @@ export class PreferredLeaders {
   }
 
   async #prefer(log: PartitionLog | undefined): Promise<ErrorCode> {
-    const { brokerId, raft, stateMachine } = this.#options;
+    const { brokerId, raft, routes, stateMachine } = this.#options;
     if (log?.group.role !== 'leader') return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     const preferred = stateMachine.image.topicById(log.topicId)?.partitions[log.partition]?.replicas[0]?.brokerId;
     if (preferred === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     if (preferred === brokerId) return ErrorCode.ELECTION_NOT_NEEDED;
-    const isReady = raft.isBrokerLive(preferred) && log.group.inSyncBrokers.includes(preferred);
+    const isReady =
+      raft.isBrokerLive(preferred) && !routes.isStopping(preferred) && log.group.inSyncBrokers.includes(preferred);
     const isMoved = isReady && (await log.group.transferLeadership(preferred));
     return isMoved ? ErrorCode.NONE : ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE;
   }

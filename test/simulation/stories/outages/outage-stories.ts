@@ -2,6 +2,7 @@
 import { handovers } from './handovers.ts';
 import { lastKnownLeaders } from './last-known-leaders.ts';
 import { outdatedStart } from './outdated-start.ts';
+import { stopDuringBalancing } from './stop-during-balancing.ts';
 import { stoppingController } from './stopping-controller.ts';
 
-export const OUTAGE_STORIES = { handovers, lastKnownLeaders, outdatedStart, stoppingController };
+export const OUTAGE_STORIES = { handovers, lastKnownLeaders, outdatedStart, stopDuringBalancing, stoppingController };
