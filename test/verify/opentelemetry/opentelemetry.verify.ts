@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { KillableCluster } from '../killable-cluster.ts';
 import { linkPackage } from '../../support/link-package.ts';
+import { KillableCluster } from '../killable-cluster.ts';
 import { RunningProgram } from '../running-program.ts';
 
 interface Span {
