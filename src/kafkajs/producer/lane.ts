@@ -7,6 +7,7 @@ export const SHARED_BYTES_MAX = 1_000_000;
 const BURST_BYTES = 4 * SHARED_BYTES_MAX;
 /** A link is taken to be this slow until it has proved faster. */
 const BYTES_PER_MS_MIN = 1;
+const FAR_MS = 20;
 const GROWTH_MAX = 8;
 /** The links to several brokers may share one bottleneck. */
 const SHARE_OF_TIMEOUT = 1 / 4;
@@ -28,6 +29,7 @@ export class Lane {
   readonly #flights = new Set<Flight>();
   #bytes = 0;
   #patience = 1;
+  #quickestMs: number | undefined;
   #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(requestTimeoutMs: number) {
@@ -39,6 +41,11 @@ export class Lane {
   /** Undefined while it is idle. */
   get oldestMs(): number | undefined {
     return this.#flights.values().next().value?.startMs;
+  }
+
+  /** Even its quickest response was slow, which a busy broker would not explain. */
+  get isFar(): boolean {
+    return (this.#quickestMs ?? 0) >= FAR_MS;
   }
 
   get roomBytes(): number {
@@ -76,7 +83,9 @@ export class Lane {
       this.#patience = 2 * flight.patience;
       this.shareBytes = this.#shareBytesMin;
     } else if (outcome === 'response') {
-      const growth = Math.min((this.#timeoutMs * SHARE_OF_TIMEOUT) / (nowMs() - flight.startMs), GROWTH_MAX);
+      const tookMs = nowMs() - flight.startMs;
+      this.#quickestMs = Math.min(this.#quickestMs ?? tookMs, tookMs);
+      const growth = Math.min((this.#timeoutMs * SHARE_OF_TIMEOUT) / tookMs, GROWTH_MAX);
       const bytes = Math.max(flight.bytes * growth, growth < 1 ? this.#shareBytesMin : this.shareBytes);
       this.shareBytes = Math.min(bytes, SHARED_BYTES_MAX);
       if (growth >= 1) this.#patience = 1;

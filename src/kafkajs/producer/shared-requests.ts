@@ -164,15 +164,16 @@ export class SharedRequests {
 
   /**
    * Fewer and larger requests are faster, so a busy broker gets nothing more. Without sequences that holds only for a
-   * tick, because kafkajs would not wait at all. A former leader is awaited until it is late.
+   * tick on a near link, because kafkajs would not wait at all.
+   * A former leader is awaited until it is late.
    */
   #canSend(sends: PartitionSends, leader: Leader, atMs: number): boolean {
     const attempt = sends.oldestAttempt;
     if (attempt?.leader.name === leader.name ? !sends.canFollow(leader) : attempt && atMs - attempt.startMs < LATE_MS)
       return false;
-    const { oldestMs, newestMs } = this.#laneTo(leader);
+    const { oldestMs, newestMs, isFar } = this.#laneTo(leader);
     if (oldestMs === undefined) return true;
-    return this.#admission.kind === 'plain' && (sends.isHurried || atMs - newestMs >= TICK_MS);
+    return this.#admission.kind === 'plain' && (isFar || sends.isHurried || atMs - newestMs >= TICK_MS);
   }
 
   #rest(): void {
