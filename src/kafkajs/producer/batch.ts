@@ -59,20 +59,23 @@ export function packBatch(candidates: Iterable<Part>, limits: Limits, options: B
 function choose(candidates: Iterable<Part>, { bytesMax, mayMix }: Limits, ceiling?: Demands): Choice {
   const wallMs = Date.now();
   const parts: Part[] = [];
-  let demands = { ...NO_DEMANDS, bytes: RECORD_BATCH_HEADER_BYTES };
+  const demands = { ...NO_DEMANDS, bytes: RECORD_BATCH_HEADER_BYTES };
   for (const part of candidates) {
-    const grown = { ...demands };
+    let { bytes, hasKeyless, pastMs, futureMs } = demands;
     for (const record of part.records) {
-      grown.bytes += sizeOf(record);
-      grown.pastMs = Math.max(grown.pastMs, wallMs - record.timestamp);
-      grown.futureMs = Math.max(grown.futureMs, record.timestamp - wallMs);
-      grown.hasKeyless ||= record.key === null;
+      bytes += sizeOf(record);
+      hasKeyless ||= record.key === null;
+      pastMs = Math.max(pastMs, wallMs - record.timestamp);
+      futureMs = Math.max(futureMs, record.timestamp - wallMs);
     }
-    const fits = grown.bytes <= bytesMax && (ceiling === undefined || isWithin(grown, ceiling));
+    const fits = bytes <= bytesMax && (!ceiling || isWithin({ bytes, hasKeyless, pastMs, futureMs }, ceiling));
     if (parts.length > 0 && !(fits && (mayMix || areAlike(part.call, parts[0]!.call))))
       return { parts, demands, hasLeftSome: true };
     parts.push(part);
-    demands = grown;
+    demands.bytes = bytes;
+    demands.hasKeyless = hasKeyless;
+    demands.pastMs = pastMs;
+    demands.futureMs = futureMs;
   }
   return { parts, demands, hasLeftSome: false };
 }
