@@ -149,6 +149,23 @@ test('a consumer goes on after its transaction has timed out', async () => {
   await expectCopied(cluster, 'a');
 });
 
+test('records that were resolved before their transaction was fenced are delivered again', async () => {
+  const cluster = await clusterWith('a');
+  const producer = await producerOf(cluster, 'only');
+  const { consumer } = await watchedConsumer(cluster);
+  await cluster.fail({ api: 'Produce', topic: 'out' }, 'INVALID_PRODUCER_EPOCH');
+  await consumer.run({
+    autoCommit: false,
+    async eachBatch({ batch, resolveOffset }) {
+      for (const message of batch.messages) {
+        resolveOffset(message.offset);
+        await copy(producer, { message });
+      }
+    },
+  });
+  await expectCopied(cluster, 'a');
+});
+
 test('a handler that is slower than the session timeout commits', async () => {
   const properties = { 'group.min.session.timeout.ms': 500 };
   const cluster = await clusterForTest({ brokers: 1, topics: { t: 1, out: 1 }, properties });

@@ -77,8 +77,10 @@ export class OpenTransaction {
     if (this.#state !== 'active') throw this.#error('Cannot continue to use transaction once ended');
     return this.#parts.allCalls.add(work()).catch((error: KafkajsError) => {
       this.#firstError ??= error;
-      // A consumer then restarts if its handler throws the error.
-      throw MAYBE_FENCED.includes(error.type!) ? Object.assign(error, { retriable: true }) : error;
+      if (!MAYBE_FENCED.includes(error.type!)) throw error;
+      // If its handler throws the error, a consumer then continues at the committed offsets.
+      this.#voidGenerations();
+      throw Object.assign(error, { retriable: true });
     });
   }
 
@@ -137,13 +139,13 @@ export class OpenTransaction {
 
   #fence(error: Error = protocolError(this.#parts.kit.load, ErrorCode.ILLEGAL_GENERATION)): Error {
     this.#voidGenerations();
-    callersGeneration()?.void();
     this.#fatalError ??= error;
     return Object.assign(error, { message: LEFT_GROUP_MESSAGE });
   }
 
   #voidGenerations(): void {
     for (const { source } of this.#offsets) source?.generation.void();
+    callersGeneration()?.void();
   }
 
   /** Waits for the calls that have been made, and returns the first of their errors. */
