@@ -1,6 +1,7 @@
 /** Finds the ways in which the repaired run of a program was worse than the plain one. */
 import kafkajs from 'kafkajs';
 import { groupBy } from '../../src/std/group-by.ts';
+import { FAR_MS } from '../support/shaped-link.ts';
 import { labelOf, type Mode } from './application.ts';
 import type { Call, Program } from './programs.ts';
 import type { Comparison, Stored } from './run-program.ts';
@@ -144,7 +145,11 @@ function oldPartitions(comparison: Comparison, _: Program, earlier: readonly Com
   return undefined;
 }
 
-function moreRoundTrips({ step, isCalm, plain, repaired }: Comparison): string | undefined {
+function moreRoundTrips(comparison: Comparison, program: Program): string | undefined {
+  const { step, isCalm, plain, repaired } = comparison;
+  // The response to a call with `acks: 0` would count, if it arrives while the next call waits for its metadata.
+  if (program.metadataMaxAge < FAR_MS && step.calls.some((call) => isUnacknowledged(comparison, program, call)))
+    return undefined;
   const isFar = step.kind === 'transaction' || step.link === 'far';
   const isComparable =
     isFar && isCalm && [...plain.calls, plain.end ?? 'resolved'].every((each) => each === 'resolved');
