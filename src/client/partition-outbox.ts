@@ -105,12 +105,13 @@ export class PartitionOutbox<Entry, Batch extends OutboxBatch> {
     this.#last = place;
   }
 
-  /** Call before `batch`. Afterwards the outbox may be empty, or lack its identity. */
-  review(nowMs: number): void {
+  /** Call before `batch`. Afterwards the outbox may be empty, or lack its identity. A new topic knows no sequence. */
+  review(nowMs: number, isNewTopic = false): void {
     if (this.#batch !== undefined) return;
     while (this.#first && this.#owner.isAbandoned(this.#first.entry)) this.#failFirst(undefined);
-    const isIdle = this.#sequence > 0 && this.#splitInDoubt === 0 && nowMs - this.#storedMs > IDLE_MS;
-    if (isIdle && this.#owner.ownsEpoch && !this.isEmpty) this.#startEpoch();
+    const mayBeUnknown = isNewTopic || nowMs - this.#storedMs > IDLE_MS;
+    if (mayBeUnknown && this.#sequence > 0 && this.#splitInDoubt === 0 && this.#owner.ownsEpoch && !this.isEmpty)
+      this.#startEpoch();
   }
 
   /** The batch to send, or to send again. */

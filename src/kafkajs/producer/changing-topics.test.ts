@@ -8,6 +8,7 @@ import {
   startCluster,
   valuesIn,
 } from '../../../test/support/testing-package.ts';
+import { until } from '../../../test/support/until.ts';
 import type { Cluster } from '../../testing/testing.d.cts';
 import { Kafka } from '../kafkajs.ts';
 
@@ -70,6 +71,21 @@ test.each(['default', 'idempotent', 'transactional'])(
     expect((await cluster.records(topic)).map(({ key }) => key).sort()).toEqual(KEYS.toSorted());
   },
 );
+
+test('a topic that was created again does not hold up a batch in doubt at its next leader', async () => {
+  const own = await clusterForTest({ topics: { doubted: 1 } });
+  const producer = await open({ metadataMaxAge: 0 }, own.brokers);
+  await partitionsUsedBy(producer, 'doubted');
+  await (await connected(kafkaOf(own).admin())).deleteTopics({ topics: ['doubted'] });
+  await own.createTopic('doubted', 1);
+  const fault = await own.fail({ api: 'Produce', times: Infinity }, 'NOT_LEADER_OR_FOLLOWER');
+  const sent = partitionsUsedBy(producer, 'doubted');
+  await until(() => fault.hits > 0);
+  await own.kill(await own.leader('doubted'));
+  await fault.end();
+  await sent;
+  expect(await valuesIn(own, 'doubted')).toHaveLength(KEYS.length);
+});
 
 test('records without a key leave a partition that stays offline', async () => {
   const own = await clusterForTest({ topics: { single: { partitions: 3, replicas: 1 } } });

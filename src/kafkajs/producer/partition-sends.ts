@@ -62,6 +62,8 @@ export class PartitionSends {
   #missingSinceMs: number | undefined;
   /** The leader that has stored the latest batch, unless one has failed since. */
   #provenLeader: string | undefined;
+  /** The id that the topic had then. */
+  #storedTopicId: string | undefined;
   #mayMix = true;
   /** Reading the topic's limit would need a permission, so it is learned from rejections. */
   #bytesMax = SHARED_BYTES_MAX;
@@ -104,6 +106,10 @@ export class PartitionSends {
       : leader;
   }
 
+  review(atMs: number): void {
+    this.outbox.review(atMs, this.#storedTopicId !== this.topic.id);
+  }
+
   /** No batch follows one that the topic may reject for a single part, because its other parts would be overtaken. */
   canFollow(leader: Leader): boolean {
     const last = this.#attempts.at(-1);
@@ -144,6 +150,7 @@ export class PartitionSends {
     this.#failingSinceMs = undefined;
     this.#missingSinceMs = undefined;
     this.#provenLeader = attempt.leader.name;
+    this.#storedTopicId = this.topic.id;
     this.#mayMix = true;
     this.topic.accepted = unionOf(this.topic.accepted, attempt.batch.demands);
     let offset = response.baseOffset;

@@ -113,8 +113,8 @@ export class SharedRequests {
     const newcomers: PartitionSends[] = [];
     for (const sends of this.#active) {
       if (this.#inAdmission.has(sends)) continue;
-      const { outbox, leader, topic } = sends;
-      outbox.review(atMs);
+      const { leader, topic } = sends;
+      sends.review(atMs);
       if (sends.isIdle) {
         this.#active.delete(sends);
         continue;
