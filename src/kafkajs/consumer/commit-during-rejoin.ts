@@ -2,12 +2,12 @@
  * The bug: a commit that races with its own consumer's rejoin is rejected, although the consumer keeps the partition.
  * And one that is retried after a rejoin is accepted, although the consumer has lost the partition.
  */
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { protocolError } from '../exchange.ts';
 import type { Load } from '../internals.ts';
 import { wrap } from '../wrap.ts';
 import { needsRejoin } from './errors.ts';
 import type { ConsumerGroup, OffsetManager, Offsets, Runner } from './internals.ts';
-
-const ILLEGAL_GENERATION = 22;
 
 export function repairCommitDuringRejoin(runner: Runner, load: Load): void {
   const group: ConsumerGroup = runner.consumerGroup;
@@ -41,7 +41,7 @@ export function repairCommitDuringRejoin(runner: Runner, load: Load): void {
         if (group.offsetManager === used) throw error;
       }
     }
-    throw load('protocol/error').createErrorFromCode(ILLEGAL_GENERATION);
+    throw protocolError(load, ErrorCode.ILLEGAL_GENERATION);
   });
 }
 

@@ -2,7 +2,9 @@
  * The bug: a consumer looks for its coordinator only when it joins. Commits and heartbeats retry a dead or former one
  * until they run out of retries, and a consumer that cannot leave holds up its group for a session timeout.
  */
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { entryOf } from '../../std/entry-of.ts';
+import { protocolError } from '../exchange.ts';
 import type { Load, RetrySettings } from '../internals.ts';
 import { wrap } from '../wrap.ts';
 import { isOneOf, isTimeout, isUnreachable, withoutClientRetries } from './errors.ts';
@@ -11,7 +13,6 @@ import { QuickRetries } from './quick-retries.ts';
 
 const APIS: readonly GroupApi[] = ['joinGroup', 'syncGroup', 'heartbeat', 'leaveGroup', 'offsetFetch', 'offsetCommit'];
 const MOVING = ['NOT_COORDINATOR_FOR_GROUP', 'GROUP_COORDINATOR_NOT_AVAILABLE', 'GROUP_LOAD_IN_PROGRESS'];
-const COORDINATOR_NOT_AVAILABLE = 15;
 
 const isFailover = (error: unknown): boolean => isUnreachable(error) || isOneOf(error, MOVING);
 
@@ -50,7 +51,7 @@ export function repairMovedCoordinator(runner: Runner, retry: RetrySettings, loa
       throw error;
     });
     const { nodeId, host, port } = (await source.findGroupCoordinator({ groupId, coordinatorType: 0 })).coordinator;
-    if (nodeId < 0) throw load('protocol/error').createErrorFromCode(COORDINATOR_NOT_AVAILABLE);
+    if (nodeId < 0) throw protocolError(load, ErrorCode.COORDINATOR_NOT_AVAILABLE);
     const address = brokerPool.brokers[nodeId]?.connectionPool;
     if (address?.host !== host || address.port !== port) await cluster.refreshMetadata();
     // The former coordinator has probably lost its partitions too.

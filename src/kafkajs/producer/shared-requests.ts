@@ -169,8 +169,9 @@ export class SharedRequests {
    */
   #canSend(sends: PartitionSends, leader: Leader, atMs: number): boolean {
     const attempt = sends.oldestAttempt;
-    if (attempt?.leader.name === leader.name ? !sends.canFollow(leader) : attempt && atMs - attempt.startMs < LATE_MS)
-      return false;
+    if (attempt?.leader.name === leader.name) {
+      if (!sends.canFollow(leader)) return false;
+    } else if (attempt && atMs - attempt.startMs < LATE_MS) return false;
     const { oldestMs, newestMs, isFar } = this.#laneTo(leader);
     if (oldestMs === undefined) return true;
     return this.#admission.kind === 'plain' && (isFar || sends.isHurried || atMs - newestMs >= TICK_MS);

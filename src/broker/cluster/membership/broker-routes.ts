@@ -13,7 +13,7 @@ import { binary, compactString, type Layout, remainingBytes, struct, uvarint } f
 import { definePeerService, emptyJson, json } from '../../calls/peer-service.ts';
 import type { Routes } from '../cluster.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
-import { Departures, RESIGN, RESIGNATION_MS } from './departures.ts';
+import { DEPARTURE, Departures, RESIGNATION } from './departures.ts';
 
 /** Passes a request on, and returns the far broker's response. */
 export const RELAY = definePeerService({
@@ -71,8 +71,8 @@ export class BrokerRoutes implements Routes {
 
   constructor(options: BrokerRoutesOptions) {
     this.#options = options;
-    this.#departures = new Departures(options);
-    this.#resignations = new Departures(options, RESIGN, RESIGNATION_MS);
+    this.#departures = new Departures(options, DEPARTURE);
+    this.#resignations = new Departures(options, RESIGNATION);
     const { raft, stateMachine } = options;
     DESCRIBE.serve(raft, () => this.#describe());
     RELAY.serve(raft, ({ to, service, payload, timeoutMs }) => {

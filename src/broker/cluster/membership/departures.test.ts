@@ -1,7 +1,7 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { LivenessListener } from '../../../raft/raft-group.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
-import { Departures } from './departures.ts';
+import { DEPARTURE, Departures } from './departures.ts';
 
 const [STAYING, STOPPING, EARLIER_RELEASE] = [brokerId(1), brokerId(2), brokerId(3)];
 
@@ -14,19 +14,22 @@ beforeEach(async () => {
   [nowMs, startedAtMs] = [1_000, 0];
   const handlers = new Map<BrokerId, (from: BrokerId, payload: Uint8Array) => Promise<Uint8Array>>();
   const open = (id: BrokerId) =>
-    new Departures({
-      brokerId: id,
-      clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
-      timers: { after: () => ({ cancel() {} }) },
-      raft: {
-        serve: (_, handler) => void handlers.set(id, handler),
-        request: (to, _, payload) => handlers.get(to)?.(id, payload) ?? Promise.reject(new Error('Unknown service')),
-        startsOf: (_, withinMs) => Number(startedAtMs >= nowMs - withinMs),
-        onBrokerLivenessChanged: (listener) => {
-          if (id === STAYING) livenessChanged = listener;
+    new Departures(
+      {
+        brokerId: id,
+        clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
+        timers: { after: () => ({ cancel() {} }) },
+        raft: {
+          serve: (_, handler) => void handlers.set(id, handler),
+          request: (to, _, payload) => handlers.get(to)?.(id, payload) ?? Promise.reject(new Error('Unknown service')),
+          startsOf: (_, withinMs) => Number(startedAtMs >= nowMs - withinMs),
+          onBrokerLivenessChanged: (listener) => {
+            if (id === STAYING) livenessChanged = listener;
+          },
         },
       },
-    });
+      DEPARTURE,
+    );
   departures = open(STAYING);
   await open(STOPPING).announce([EARLIER_RELEASE, STAYING]);
 });
@@ -48,12 +51,15 @@ test('a departure ends when a broker with that id becomes live', () => {
 
 test('a broker whose Raft driver has failed stops waiting for its peers after 250 ms', async () => {
   const after = vi.fn((_delayMs: number, _callback: () => void) => ({ cancel() {} }));
-  const failed = new Departures({
-    brokerId: STOPPING,
-    clock: { monotonicMs: () => 0, wallMs: () => 0 },
-    timers: { after },
-    raft: { serve() {}, request: () => new Promise(() => {}), startsOf: () => 0, onBrokerLivenessChanged() {} },
-  });
+  const failed = new Departures(
+    {
+      brokerId: STOPPING,
+      clock: { monotonicMs: () => 0, wallMs: () => 0 },
+      timers: { after },
+      raft: { serve() {}, request: () => new Promise(() => {}), startsOf: () => 0, onBrokerLivenessChanged() {} },
+    },
+    DEPARTURE,
+  );
   const announced = failed.announce([STAYING]);
   const [delayMs, expire] = after.mock.calls[0]!;
   expire();

@@ -24,9 +24,15 @@ export const RESIGN: typeof DEPART = definePeerService({
 
 /** The longest that a silent peer delays a stop. */
 const ANNOUNCE_TIMEOUT_MS = 250;
-/** A replacement on another data directory counts as no start, so a departure must also expire. */
-const DEPARTURE_MS = 5_000;
-export const RESIGNATION_MS = 60_000;
+
+export interface Announcement {
+  readonly service: typeof DEPART;
+  /** A replacement on another data directory counts as no start, so an announcement must also expire. */
+  readonly durationMs: number;
+}
+
+export const DEPARTURE: Announcement = { service: DEPART, durationMs: 5_000 };
+export const RESIGNATION: Announcement = { service: RESIGN, durationMs: 60_000 };
 
 export interface DeparturesOptions {
   readonly brokerId: BrokerId;
@@ -41,7 +47,7 @@ export class Departures {
   readonly #durationMs: number;
   readonly #heardAtMs = new Map<BrokerId, number>();
 
-  constructor(options: DeparturesOptions, service = DEPART, durationMs = DEPARTURE_MS) {
+  constructor(options: DeparturesOptions, { service, durationMs }: Announcement) {
     this.#options = options;
     this.#service = service;
     this.#durationMs = durationMs;
