@@ -84,6 +84,8 @@ export const LEVEL = {
   groupLimits: 17,
   /** The cluster stores Kafka's dynamic broker configs that have no effect here. */
   inertClusterConfigs: 17,
+  /** Retention keeps the jobs of a worker's group and open dead letters, and every topic honours delays. */
+  keptJobs: 18,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));
