@@ -7,8 +7,8 @@ export function welcome(queue, to) {
   ]);
 }
 
-// Ten attempts last over eight minutes, and so outlast a short outage of the mail server.
-export function startMailer(brokers, send, retries = { attempts: 10, backoffMs: 1000 }) {
+// By default, a job has ten attempts in over eight minutes. `retries` lets a test shorten that.
+export function startMailer(brokers, send, retries = {}) {
   return startWorker(
     {
       brokers,

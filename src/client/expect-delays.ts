@@ -20,6 +20,12 @@ export async function expectDelays(client: KafkaClient, topic: string, delayMs: 
   throw new Error(`Topic ${topic} allows delays of at most ${maxMs} ms. Run ${command}`);
 }
 
+/** What delayed.delivery.enable amounts to. `auto` takes effect from feature level 18. */
+export function delayModeIn(configs: ReadonlyMap<string, string | null>): string {
+  const mode = configs.get(DELAYS)?.trim().toLowerCase() ?? 'false';
+  return mode === 'auto' && isCompacted(configs) ? 'false' : mode;
+}
+
 /** Undefined if the topic obeys delays. `configs` is undefined without the permission to describe them. */
 export async function whyNoDelays(
   topic: string,
@@ -27,14 +33,21 @@ export async function whyNoDelays(
   readLevel: () => Promise<number>,
 ): Promise<string | undefined> {
   if (configs === undefined) return `A delayed job needs the permission DescribeConfigs on topic ${topic}`;
-  if (configs.get(DELAYS)?.trim().toLowerCase() === 'true') return undefined;
+  const mode = delayModeIn(configs);
+  if (mode === 'true') return undefined;
   const tooOld = `This cluster would ignore the delay, which needs Flotilla at feature level ${LEVEL.delayedJobs}`;
   if (!configs.has(DELAYS)) return tooOld;
-  if (configs.get('cleanup.policy')?.includes('compact'))
+  if (isCompacted(configs))
     return `Topic ${topic} is compacted, and would ignore the delay. Use a topic with cleanup.policy=delete`;
+  const level = await readLevel();
+  if (mode === 'auto' && level >= LEVEL.keptJobs) return undefined;
   const enable = alterCommand(topic, `${DELAYS}=true`);
-  if ((await readLevel()) < LEVEL.delayedJobs) return `${tooOld}. Run flotilla cluster raise, and then ${enable}`;
+  if (level < LEVEL.delayedJobs) return `${tooOld}. Run flotilla cluster raise, and then ${enable}`;
   return `Topic ${topic} would ignore the delay. Run ${enable}`;
+}
+
+function isCompacted(configs: ReadonlyMap<string, string | null>): boolean {
+  return configs.get('cleanup.policy')?.includes('compact') === true;
 }
 
 export function alterCommand(topic: string, change: string): string {

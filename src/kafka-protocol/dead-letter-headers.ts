@@ -1,3 +1,5 @@
+import type { RecordHeader } from './record-cursor.ts';
+
 export const DEAD_LETTER_PREFIX = '__dlq.errors.';
 
 /** The headers that say where a dead letter came from (KIP-1191). Their values are text. */
@@ -13,6 +15,23 @@ export const DEAD_LETTER_HEADER = {
   /** Flotilla's own: how many earlier letters of the job had been handled. It is absent if none had. */
   round: `${DEAD_LETTER_PREFIX}round`,
 } as const;
+
+export interface LetterOrigin {
+  readonly group: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly round: number;
+}
+
+/** The job that a letter stands for. Undefined for any other record. */
+export function letterOriginOf(headers: readonly RecordHeader[]): LetterOrigin | undefined {
+  const text = (name: keyof LetterOrigin): string =>
+    Buffer.from(headers.findLast(({ key }) => key === DEAD_LETTER_HEADER[name])?.value ?? []).toString();
+  const [topic, partition, offset, round] = [text('topic'), text('partition'), text('offset'), text('round') || '0'];
+  if (!/^[\w.-]{1,249} \d{1,9} \d{1,15} \d{1,9}$/.test(`${topic} ${partition} ${offset} ${round}`)) return undefined;
+  return { group: text('group'), topic, partition: Number(partition), offset: Number(offset), round: Number(round) };
+}
 
 /** A record that is younger than a letter by more than this is not the letter's, and has only taken over its offset. */
 export const LETTER_CLOCK_SKEW_MS = 60_000;

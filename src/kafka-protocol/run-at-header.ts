@@ -31,6 +31,16 @@ export function runAtIn(headers: readonly RecordHeader[]): number | undefined {
   return header && (header.value?.length === DIGITS ? parseDigits(header.value, 0) : Number.NaN);
 }
 
+/** The latest time that a topic allows. The margin lets a producer whose clock is a little ahead use the longest delay. */
+export function runAtMax(nowMs: number, delayMaxMs: number): number {
+  return nowMs + delayMaxMs + Math.min(delayMaxMs / 100, 60_000);
+}
+
+/** False if none of these uncompressed records has the header. That is much faster to tell than to parse them. */
+export function mayHaveRunAt(records: Uint8Array): boolean {
+  return Buffer.from(records.buffer, records.byteOffset, records.length).includes(NAME);
+}
+
 /** Why a record with this time cannot be stored, if it cannot. */
 export function runAtProblem(runAtMs: number | undefined, latestMs: number): string | undefined {
   if (runAtMs === undefined || runAtMs <= latestMs) return undefined;

@@ -7,6 +7,7 @@ import type { Clock, Timers } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
 import { judge } from './job-errors.ts';
 import { handBack, type Lock } from './partition-locks.ts';
+import type { GroupRules } from './prepare-queue.ts';
 import type { Handler, Job, WorkerOptions } from './queue.d.cts';
 import type { Fate } from './reporter.ts';
 
@@ -23,7 +24,7 @@ export interface JobMachine {
 
 export interface RunnerHost {
   readonly reportFailure: (error: Error, job: Job, fate: Fate) => void;
-  readonly onStart: (job: Job) => void;
+  readonly rules: Pick<GroupRules, 'ownBackoffMs'>;
   readonly report: (error: Error) => void;
   /** A slot has become vacant. */
   readonly wake: () => void;
@@ -128,7 +129,6 @@ export class JobRunner {
     assert(!lock.hasStarted && lock.outcome === undefined, 'A job would start twice, or after its outcome');
     lock.hasStarted = true;
     const job = jobOf(this.#options, lock, record);
-    this.#host.onStart(job);
     const vacate = (): void => {
       this.#running.delete(lock);
       this.#startSoon();
@@ -165,7 +165,8 @@ export class JobRunner {
   #fail(lock: Lock, job: Job, thrown: unknown): void {
     const { error, failure, isRejected } = judge(thrown, this.#machine.clock.wallMs());
     if (lock.isLost || lock.outcome !== undefined) return this.#host.reportFailure(error, job, 'failed');
-    lock.failure = failure;
+    const backoffMs = lock.isLease && failure.delayMs < 0 ? this.#host.rules.ownBackoffMs?.(lock.attempt) : undefined;
+    lock.failure = backoffMs === undefined ? failure : { ...failure, delayMs: backoffMs };
     const isAttempt = lock.failure.isAttempt || !lock.isLease;
     // A group's limit cannot be below two attempts, so with one the worker rejects the job itself.
     lock.outcome = isRejected || (isAttempt && this.#options.attempts === 1) ? 'reject' : 'release';

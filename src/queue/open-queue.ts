@@ -4,7 +4,7 @@ import { DISPOSE } from '../std/dispose.ts';
 import { QueueWriter } from './adding/queue-writer.ts';
 import { type ClientMachine, clientsFor } from './clients.ts';
 import { countJobs } from './groups/count-jobs.ts';
-import { pauseGroup } from './groups/pause-group.ts';
+import { pauseGroup, resumeGroup } from './groups/pause-group.ts';
 import type { OpenQueue, QueueOptions } from './queue.d.cts';
 import { QueueCalls } from './queue-calls.ts';
 import { scheduleMethods } from './schedule-methods.ts';
@@ -21,8 +21,8 @@ export async function openQueueOn(machine: ClientMachine, options: QueueOptions)
   const methods: Omit<OpenQueue, keyof AsyncDisposable> = {
     add: writer.add,
     counts: calls.method((client, group: string) => countJobs(client, options.topic, group)),
-    pause: calls.method((client, group: string) => pauseGroup(client, group, true)),
-    resume: calls.method((client, group: string) => pauseGroup(client, group, false)),
+    pause: calls.method(pauseGroup),
+    resume: calls.method(resumeGroup),
     close,
     ...scheduleMethods(calls, options.topic),
   };

@@ -1,6 +1,6 @@
 import type { Config, ConfigChange } from '../client/configs.ts';
 
-export function find(configs: readonly Config[], name: string): Config | undefined {
+export function find<Each extends ConfigChange>(configs: readonly Each[], name: string): Each | undefined {
   return configs.find((config) => config.name === name);
 }
 

@@ -8,18 +8,15 @@ import { alterConfigs, type Config, type ConfigChange, describeConfigs, latestCo
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { shareGroupDescribeApi } from '../kafka-protocol/messages/share-group-describe.ts';
 import { flotillaCommand } from '../std/command-text.ts';
-import type { TimerHandle } from '../std/environment.ts';
-import { messageOf } from '../std/message-of.ts';
 import { clusterPrefix, DEFAULT_PREFIX, defaultName, PREFIX, prepareDeadLetterTopic } from './dead-letter-setup.ts';
 import { find, missingDefaults } from './own-configs.ts';
 import { expectAllowed, needs, SetupError } from './permissions.ts';
 import type { WorkerOptions } from './queue.d.cts';
+import { ownBackoff, RETRY_CONFIGS, retryDefaults } from './retry-defaults.ts';
 
 const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 const COPY = 'errors.deadletterqueue.copy.record.enable';
-const LIMIT = 'share.delivery.count.limit';
 const GROUP_DEFAULTS = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' };
-const RETRY_MS = 10_000;
 
 /** From the group's configs at the worker's start. */
 export interface GroupRules {
@@ -27,6 +24,8 @@ export interface GroupRules {
   readonly lockMs: number;
   readonly mayRenew: boolean;
   readonly sessionMs: number;
+  /** Set if the group lacks a backoff, because the worker may not give it one. */
+  readonly ownBackoffMs?: ((attempt: number) => number) | undefined;
 }
 
 export class QueueSetup {
@@ -35,8 +34,6 @@ export class QueueSetup {
   readonly #report: (error: Error) => void;
   /** The configs that the options have changed. */
   #changed: readonly ConfigChange[] = [];
-  #retry: TimerHandle | undefined;
-  #isClosed = false;
 
   constructor(client: KafkaClient, options: WorkerOptions, report: (error: Error) => void) {
     this.#client = client;
@@ -48,23 +45,24 @@ export class QueueSetup {
     const { topic, group, deadLetterTopic } = this.#options;
     await expectAllowed(this.#client, topic, 'read').catch(needs(`Read on topic ${topic}`));
     const known = await this.#describeGroup();
-    const configs =
-      missingDefaults(known, GROUP_DEFAULTS).length > 0 ? await this.#describeGroup(latestConfigs) : known;
+    const configs = await this.#confirmed(known);
     this.#changed = changesFor(this.#options, configs);
     if (deadLetterTopic) await this.#prepareChosenTopic(deadLetterTopic, configs);
-    await this.#alterGroup([...missingDefaults(configs, GROUP_DEFAULTS), ...this.#changed]);
-    if (deadLetterTopic === undefined) await this.#offerDeadLetters(configs);
+    const retries = retryDefaults(this.#options, configs).filter(({ name }) => !find(this.#changed, name));
+    const hasRetries = await this.#alterWith([...missingDefaults(configs, GROUP_DEFAULTS), ...this.#changed], retries);
+    if (deadLetterTopic === undefined) await this.#prepareDefaultTopic(configs).catch(explainNoDeadLetters);
     const current = (name: string): string | undefined =>
-      [...this.#changed, ...configs].find((each) => each.name === name)?.value ?? undefined;
+      find([...this.#changed, ...(hasRetries ? retries : []), ...configs], name)?.value ?? undefined;
     if (current(LIMIT_CONFIGS.paused)?.trim().toLowerCase() === 'true') {
       const command = flotillaCommand('groups', 'resume', { operand: group });
       this.#report(new Error(`Group ${group} is paused, so the worker gets no jobs. To resume it, run ${command}`));
     }
     return {
-      deliveryLimit: Number(current(LIMIT) ?? 5),
+      deliveryLimit: Number(current(RETRY_CONFIGS.attempts) ?? 5),
       lockMs: Number(current('share.record.lock.duration.ms') ?? 30_000),
       mayRenew: current('share.renew.acknowledge.enable')?.toLowerCase() !== 'false',
       sessionMs: Number(current('share.session.timeout.ms') ?? 45_000),
+      ownBackoffMs: hasRetries ? undefined : ownBackoff(this.#options, configs),
     };
   }
 
@@ -85,9 +83,21 @@ export class QueueSetup {
     );
   }
 
-  close(): void {
-    this.#isClosed = true;
-    this.#retry?.cancel();
+  /** A default must not replace a value that one broker has not heard of. */
+  async #confirmed(known: Config[]): Promise<Config[]> {
+    const defaults = [...missingDefaults(known, GROUP_DEFAULTS), ...retryDefaults(this.#options, known)];
+    return defaults.length > 0 ? this.#describeGroup(latestConfigs) : known;
+  }
+
+  /** Returns false if the worker may not make the `optional` changes, and needs no others. */
+  async #alterWith(required: readonly ConfigChange[], optional: readonly ConfigChange[]): Promise<boolean> {
+    try {
+      await this.#alterGroup([...required, ...optional], required);
+      return true;
+    } catch (error) {
+      if (required.length > 0 || !(error instanceof SetupError)) throw error;
+      return false;
+    }
   }
 
   async #prepareChosenTopic(name: string, configs: readonly Config[]): Promise<void> {
@@ -100,20 +110,6 @@ export class QueueSetup {
         new Error(`Topic ${name} gets no dead letters unless the cluster's ${PREFIX} was changed from "dlq."`),
       );
     await prepareDeadLetterTopic(this.#client, { name, source: this.#options.topic, isNewToGroup, isChosen: true });
-  }
-
-  /** The user has not asked for these dead letters, so their failure does not stop the worker. */
-  async #offerDeadLetters(configs?: readonly Config[]): Promise<void> {
-    try {
-      await this.#prepareDefaultTopic(configs ?? (await this.#describeGroup()));
-    } catch (cause) {
-      if (this.#retry === undefined) {
-        const problem = `Jobs that are rejected or out of attempts are dropped, without dead letters. ${messageOf(cause)}`;
-        this.#report(new Error(`${problem}. To accept that, set deadLetterTopic: false`, { cause }));
-      }
-      if (!this.#isClosed && !(cause instanceof SetupError))
-        this.#retry = this.#client.timers.after(RETRY_MS, () => void this.#offerDeadLetters());
-    }
   }
 
   async #prepareDefaultTopic(configs: readonly Config[]): Promise<void> {
@@ -139,22 +135,29 @@ export class QueueSetup {
     return describe(this.#client, { kind: 'group', name }).catch(needs(`DescribeConfigs on group ${name}`));
   }
 
-  async #alterGroup(changes: readonly ConfigChange[]): Promise<void> {
+  async #alterGroup(changes: readonly ConfigChange[], purpose = changes): Promise<void> {
     const { group: name } = this.#options;
     if (changes.length === 0) return;
     await alterConfigs(this.#client, { kind: 'group', name }, changes).catch(
-      needs(`AlterConfigs on group ${name}`, changes),
+      needs(`AlterConfigs on group ${name}`, purpose),
     );
   }
+}
+
+/** A worker that started without dead letters would drop its failed jobs. */
+function explainNoDeadLetters(cause: unknown): never {
+  if (!(cause instanceof SetupError)) throw cause;
+  const advice = 'To drop the jobs that fail instead, set deadLetterTopic: false';
+  throw new SetupError(`The worker cannot set up its dead letters. ${cause.message}. ${advice}`, { cause });
 }
 
 function changesFor(options: WorkerOptions, configs: readonly Config[]): ConfigChange[] {
   const { attempts, backoffMs, maxBackoffMs, orderByKey, rateLimit, groupConcurrency, deadLetterTopic } = options;
   const wanted = [
     // With one attempt, the worker itself rejects a job that fails.
-    ['attempts', LIMIT, attempts === 1 ? undefined : attempts],
-    ['backoffMs', 'share.retry.backoff.ms', backoffMs],
-    ['maxBackoffMs', 'share.retry.backoff.max.ms', maxBackoffMs],
+    ['attempts', RETRY_CONFIGS.attempts, attempts === 1 ? undefined : attempts],
+    ['backoffMs', RETRY_CONFIGS.backoffMs, backoffMs],
+    ['maxBackoffMs', RETRY_CONFIGS.maxBackoffMs, maxBackoffMs],
     ['orderByKey', 'share.key.ordering.enable', orderByKey],
     ['rateLimit', LIMIT_CONFIGS.rateMax, rateLimit === false ? 0 : rateLimit?.max],
     ['rateLimit', LIMIT_CONFIGS.rateIntervalMs, rateLimit ? rateLimit.perMs : undefined],

@@ -15,9 +15,8 @@ import { Membership } from './membership.ts';
 import { handBack, type Lock, PartitionLocks } from './partition-locks.ts';
 import { needs } from './permissions.ts';
 import { type GroupRules, QueueSetup } from './prepare-queue.ts';
-import type { Handler, Job, StopOptions, Worker, WorkerOptions, WorkerState } from './queue.d.cts';
+import type { Handler, StopOptions, Worker, WorkerOptions, WorkerState } from './queue.d.cts';
 import { type Print, Reporter } from './reporter.ts';
-import { TopicWarnings } from './topic-warnings.ts';
 
 /** A worker counts as disconnected after this many ticks without a leader, which is longer than a failover. */
 const DISCONNECTED_TICKS = 50;
@@ -32,7 +31,6 @@ interface Parts {
   readonly clients: Clients;
   readonly client: KafkaClient;
   readonly reporter: Reporter;
-  readonly setup: QueueSetup;
   readonly rules: GroupRules;
 }
 
@@ -40,7 +38,6 @@ export class QueueWorker {
   readonly #machine: WorkerMachine;
   readonly #host: SessionHost;
   readonly #runner: JobRunner;
-  readonly #setup: QueueSetup;
   readonly #reporter: Reporter;
   /** By the leader's address. */
   readonly #sessions = new Map<string, LeaderSession>();
@@ -68,7 +65,7 @@ export class QueueWorker {
     try {
       const metadata = await client.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
       const rules = await setup.prepare();
-      const worker = new QueueWorker(options, handler, machine, { clients, client, reporter, setup, rules });
+      const worker = new QueueWorker(options, handler, machine, { clients, client, reporter, rules });
       await worker.#host.membership.join(rules.sessionMs).catch(needs(`Read on group ${options.group}`));
       await setup.warnOfOtherTopics();
       // A queue that was opened at the same time may have created the topic by now.
@@ -77,7 +74,6 @@ export class QueueWorker {
       worker.#tick();
       return worker.#controls();
     } catch (error) {
-      setup.close();
       client.close();
       throw error;
     } finally {
@@ -86,17 +82,14 @@ export class QueueWorker {
   }
 
   private constructor(options: WorkerOptions, handler: Handler, machine: WorkerMachine, parts: Parts) {
-    const { clients, client, reporter, setup, rules } = parts;
+    const { clients, client, reporter, rules } = parts;
     const { report, reportFailure } = reporter;
     const memberId = Buffer.from(machine.random.bytes(16)).toString('base64url');
     const member = { groupId: options.group, memberId, topic: options.topic, report };
     const wake = (): void => this.#wake();
     this.#machine = machine;
-    this.#setup = setup;
     this.#reporter = reporter;
-    const warnings = new TopicWarnings(client, options.topic, report);
-    const onStart = (job: Job): void => warnings.note(job);
-    this.#runner = new JobRunner(options, handler, machine, { report, reportFailure, onStart, wake });
+    this.#runner = new JobRunner(options, handler, machine, { report, reportFailure, rules, wake });
     this.#host = {
       ...member,
       clock: machine.clock,
@@ -179,7 +172,6 @@ export class QueueWorker {
     for (const locks of this.#locks.values()) locks.lose('No leader responded before the worker stopped');
     for (const session of this.#sessions.values()) session.close();
     this.#reporter.sumUp();
-    this.#setup.close();
     routes.close();
     if (isConnected) await membership.leave();
     membership.close();

@@ -46,9 +46,9 @@ export interface WorkerOptions extends ClientOptions {
   group: string;
   /** How many jobs this worker runs at once. Default: 1. */
   concurrency?: number | undefined;
-  /** How often a job is tried. Default: the group's config, which starts at 5. */
+  /** How often a job is tried. Default: the group's config, which starts at 10. */
   attempts?: number | undefined;
-  /** The delay before the second attempt. It doubles with each further one. Default: the group's config, or none. */
+  /** The delay before the second attempt. It doubles with each further one. Default: the group's config, which starts at 1000. */
   backoffMs?: number | undefined;
   /** The delay stops doubling at this value. Default: the group's config, which starts at one hour. */
   maxBackoffMs?: number | undefined;
@@ -210,12 +210,17 @@ export interface JobCounts {
   readonly isPaused: boolean;
 }
 
+export interface PauseOptions {
+  /** Pauses a group before its first worker has started. By default, an unknown group is an error. */
+  allowUnknownGroup?: boolean | undefined;
+}
+
 /** What `openQueue` returns. Code that only adds jobs can take a {@link Queue}, which is easier to stub. */
 export interface OpenQueue extends Queue {
   /** The jobs of the queue's topic in the workers' group. It rejects while a partition is offline. */
   counts(group: string): Promise<JobCounts>;
   /** No worker of the group gets another job, of any topic, until `resume`. The running ones go on, and `add` works. */
-  pause(group: string): Promise<void>;
+  pause(group: string, options?: PauseOptions): Promise<void>;
   resume(group: string): Promise<void>;
   /** The brokers add a job at each tick, until the schedule is removed. Setting the same one again changes nothing. */
   setSchedule(schedule: NewSchedule): Promise<Schedule>;

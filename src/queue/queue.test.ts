@@ -91,28 +91,6 @@ describe.concurrent('a worker', () => {
     await until(() => done > 1, 20_000);
   });
 
-  test('warns of a job that the topic did not delay, and of one that it would soon have deleted', async (t) => {
-    await fill('careless', [
-      { value: 'early', headers: { 'flotilla-run-at': `${Date.now() + 3_600_000}` } },
-      { value: 'old', timestamp: Date.now() - 6 * 86_400_000 },
-    ]);
-    const { errors } = await work(t, 'careless');
-    await until(() => errors.length === 2);
-    expect(errors.sort()).toEqual([
-      expect.stringMatching(/before its runAt.*topics alter careless delayed.delivery.enable=true/),
-      expect.stringMatching(/has waited.*topics alter careless retention.unfinished.ms=MS/),
-    ]);
-  });
-
-  test('warns of an old job although a younger one has just passed the check', async (t) => {
-    await fill('aging', [{ value: 'young', timestamp: Date.now() - 120_000 }]);
-    const { errors } = await work(t, 'aging');
-    await cluster.waitForLag('aging', 0, PATIENTLY);
-    await cluster.produce('aging', [{ value: 'old', timestamp: Date.now() - 6 * 86_400_000 }]);
-    await until(() => errors.length === 1);
-    expect(errors[0]).toMatch(/waited for 6 days.*after 7 days/);
-  });
-
   test('sums up the waits of jobs that keep their attempts, but passes each to onError', async (t) => {
     await fill('postponed', many(1));
     const postpone = (): Handler => {
@@ -257,11 +235,7 @@ describe.concurrent('a worker', () => {
       'false true',
       'true true',
     ]);
-    const days = (count: number) => `${count * 86_400_000}`;
-    expect(await ownConfigs(client, 'dlq.hung')).toMatchObject({
-      'retention.ms': days(37),
-      'retention.unfinished.ms': days(30),
-    });
+    expect(Object.keys(await ownConfigs(client, 'dlq.hung'))).not.toContain('retention.ms');
   });
 
   test('retries at the time that the handler chooses, instead of after the backoff', async (t) => {
@@ -321,11 +295,12 @@ describe.concurrent('a worker', () => {
   test('reads committed records, and keeps configs that the options do not name', async (t) => {
     await setConfig('kept', 'share.auto.offset.reset', 'latest');
     await setConfig('kept', 'share.delivery.count.limit', '7');
-    await work(t, 'kept', { deadLetterTopic: false, attempts: 1 });
+    await work(t, 'kept', { deadLetterTopic: false, attempts: 1, backoffMs: 0 });
+    await work(t, 'kept', { deadLetterTopic: false });
     const own = async () =>
       (await describeConfigs(client, { kind: 'group', name: 'kept' })).filter(({ source }) => source === 'group');
-    await until(async () => (await own()).length === 3);
-    expect((await own()).map(({ value }) => value)).toEqual(['latest', '7', 'read_committed']);
+    await until(async () => (await own()).length === 4);
+    expect((await own()).map(({ value }) => value)).toEqual(['latest', '7', 'read_committed', '0']);
   });
 
   test('orders its group by key until a worker turns that off, and shows the time of a job', async (t) => {

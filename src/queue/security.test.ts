@@ -70,15 +70,38 @@ test('a worker uses TLS and SASL, names each missing permission, and needs few o
   onTestFinished((await start()).stop);
   await until(() => values.includes('first'));
 
-  // Nobody has asked for these dead letters, so they need no permission.
   await (
     await startWorker({ ...as('admin'), topic: 'jobs', group: 'mailer', deadLetterTopic: false }, () => {})
   ).stop();
-  const warnings: string[] = [];
-  const onError = ({ message }: Error) => warnings.push(message);
-  onTestFinished((await startWorker({ ...as('alice'), topic: 'jobs', group: 'mailer', onError }, () => {})).stop);
-  expect(warnings).toEqual([expect.stringMatching(/are dropped.*DescribeConfigs on topic dlq.mailer/)]);
+  await expect(startWorker({ ...as('alice'), topic: 'jobs', group: 'mailer' }, () => {})).rejects.toThrow(
+    /DescribeConfigs on topic dlq.mailer.*deadLetterTopic: false/,
+  );
   expect(await incomplete).toEqual([expect.stringMatching(/option ssl$/), expect.stringMatching(/option sasl$/)]);
+});
+
+test('a worker that may not store its backoff starts, and delays its retries itself', async () => {
+  const { cluster, admin, as } = await secureQueue();
+  const configs = ['share.auto.offset.reset=earliest', 'share.isolation.level=read_committed'];
+  const login = [
+    '-b',
+    cluster.bootstrap[0]!,
+    '--command-config',
+    join(cluster.directory, 'secure', 'admin.properties'),
+  ];
+  const set = spawnSync(builtFile('flotilla.cjs'), ['configs', 'set', '--group', 'mailer', ...configs, ...login]);
+  expect(set.status).toBe(0);
+  const acl = [
+    { ...rule, resourceType: RESOURCE.TOPIC, resourceName: 'jobs', operation: OPERATION.READ },
+    { ...rule, resourceType: RESOURCE.GROUP, resourceName: 'mailer', operation: OPERATION.READ },
+    { ...rule, resourceType: RESOURCE.GROUP, resourceName: 'mailer', operation: OPERATION.DESCRIBE_CONFIGS },
+  ];
+  await admin.createAcls({ acl });
+  const times: number[] = [];
+  const options = { ...as('alice'), topic: 'jobs', group: 'mailer', deadLetterTopic: false as const, onError() {} };
+  const worker = await startWorker(options, () => times.push(Date.now()) > 1 || Promise.reject(new Error('Down')));
+  onTestFinished(worker.stop);
+  await until(() => times.length === 2);
+  expect(times[1]! - times[0]!).toBeGreaterThanOrEqual(1000);
 });
 
 test('a queue needs only Write, DescribeConfigs for delays, and names what its calls about a group need', async () => {
@@ -90,7 +113,8 @@ test('a queue needs only Write, DescribeConfigs for delays, and names what its c
   await allow(OPERATION.WRITE);
   await expect(open('alice')).rejects.toThrow('The queue needs the permission Create on topic later');
   await (await open('admin')).close();
-  const { add, counts, pause, close } = await open('alice');
+  const { add, counts, close, ...queue } = await open('alice');
+  const pause = (group: string) => queue.pause(group, { allowUnknownGroup: true });
   onTestFinished(close);
   await add([{ value: 'first' }, { value: 'second' }]);
   await expect(add({ value: 'third', delayMs: 1000 })).rejects.toThrow('DescribeConfigs on topic later');

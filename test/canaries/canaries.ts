@@ -16,6 +16,7 @@ import { GROUP_LIMIT_CANARIES } from './group-limit-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
 import { JOB_ID_CANARIES } from './job-id-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
+import { KEPT_JOB_CANARIES } from './kept-job-canaries.ts';
 import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
 import { LEASE_CANARIES } from './lease-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
@@ -1854,6 +1855,7 @@ export const CANARIES: readonly Canary[] = [
   ...CONNECTION_CANARIES,
   ...GROUP_LIMIT_CANARIES,
   ...SCHEDULER_CANARIES,
+  ...KEPT_JOB_CANARIES,
   ...HOST_CANARIES,
   ...KAFKAJS_CANARIES,
   ...SCHEMA_CANARIES,

@@ -240,7 +240,7 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     bug: 'Retention deletes the jobs that wait for the first worker',
     harness: 'story',
     story: 'retentionWaitsForFirstGroup',
-    file: 'src/broker/partition/partition-retention.ts',
+    file: 'src/broker/partition/shares/job-retention.ts',
     find: 'this.awaitsFirstGroup ? 0 : ',
     replace: '',
   },

@@ -25,6 +25,7 @@ import { SEES_KEY } from '../../src/modules/lake/topic-exports.ts';
 import * as lake from '../../src/modules/lake/topic-source.ts';
 import { WRITE_DEAD_LETTERS } from '../../src/modules/queues/dead-letters/dead-letter-topic.ts';
 import { NUDGE, REQUEST_PERMITS } from '../../src/modules/queues/limits/permit-calls.ts';
+import { LOST_LETTERS, NEEDED_LETTERS } from '../../src/modules/queues/retention/letter-calls.ts';
 import { BACKUP_SERVICES } from '../../src/modules/remote/cluster-backup.ts';
 import { FINDS } from '../../src/modules/remote/remote-storage.ts';
 import { SEES_POINT } from '../../src/modules/restore/backup-access.ts';
@@ -120,6 +121,13 @@ golden(
   [{ errorCodes: [0] }, '{"errorCodes":[0]}'],
 );
 golden(DEPART, [{ brokerId }, '{"brokerId":2}'], EMPTY);
+const SOURCE = [{ groupId: 'g', topicId: 't', partition: 1 }, '"groupId":"g","topicId":"t","partition":1'] as const;
+golden(
+  NEEDED_LETTERS,
+  [{ ...SOURCE[0], letters: [{ offset: 7, round: 2 }] }, `{${SOURCE[1]},"letters":[{"offset":7,"round":2}]}`],
+  [{ needed: [0] }, '{"needed":[0]}'],
+);
+golden(LOST_LETTERS, [{ ...SOURCE[0], count: 3 }, `{${SOURCE[1]},"count":3}`], EMPTY);
 golden(RESIGN, [{ brokerId }, '{"brokerId":2}'], EMPTY);
 golden(DESCRIBE, EMPTY, [
   { addresses: [], leaderships: [{ groupId: group, leader: brokerId, term, ready: true, inSync: [brokerId] }] },

@@ -11,6 +11,7 @@ import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messag
 import { incrementalAlterConfigsApi } from '../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { writeConsumerGroup } from './consumer-group-data.ts';
 import { writeDelayedJobs } from './delayed-job-data.ts';
+import { writeKeptJobs } from './kept-jobs.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 import { writeQueue } from './queue-data.ts';
 import { writeSchemas } from './schema-data.ts';
@@ -42,6 +43,7 @@ export const SINCE = {
   deletionsFile: 16,
   delayedJobs: 16,
   abortBlocks: 17,
+  keptJobs: 18,
   jobIds: 17,
   inertClusterConfigs: 17,
 };
@@ -81,6 +83,7 @@ export async function writeLater(
   if (level >= SINCE.leases) await writeLeases(port, part);
   if (level >= SINCE.delayedJobs) await writeDelayedJobs(port, part);
   if (level >= SINCE.jobIds) await writeQueue(port, part);
+  if (level >= SINCE.keptJobs) await writeKeptJobs(port, part);
   if (level >= SINCE.inertClusterConfigs) await setInertConfig(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
 }

@@ -18,6 +18,7 @@ import { ProcessCluster } from '../support/process-cluster.ts';
 import { readConsumerGroups } from './consumer-group-data.ts';
 import { packDirectory } from './data-archive.ts';
 import { readDelayedJobs } from './delayed-job-data.ts';
+import { readKeptJobs } from './kept-jobs.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
@@ -157,6 +158,7 @@ const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
 const shares = level >= SINCE.shareGroups ? await readShareGroups(PORT) : undefined;
 const delayed = level >= SINCE.delayedJobs ? await readDelayedJobs(PORT) : undefined;
+const keptJobs = level >= SINCE.keptJobs ? await readKeptJobs(PORT) : undefined;
 const queues = level >= SINCE.jobIds ? await readQueues(PORT) : undefined;
 const paused = level >= SINCE.retentionPause ? await readPausedTopics(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
@@ -168,6 +170,6 @@ const deletions =
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, keptJobs, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

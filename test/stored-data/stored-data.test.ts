@@ -18,6 +18,7 @@ import { runFlotilla } from '../support/run-flotilla.ts';
 import { type ConsumerGroupData, readConsumerGroups } from './consumer-group-data.ts';
 import { unpackDirectory } from './data-archive.ts';
 import { fetchFreeJobs, readDelayedJobs } from './delayed-job-data.ts';
+import { readKeptJobs } from './kept-jobs.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
@@ -71,6 +72,7 @@ describe.each(levels)('version %i', (level) => {
     shares,
     delayed,
     queues,
+    keptJobs,
     schemas,
     paused = [],
     deletions,
@@ -83,6 +85,7 @@ describe.each(levels)('version %i', (level) => {
     shares?: ShareGroupData;
     delayed?: unknown[];
     queues?: unknown[];
+    keptJobs?: unknown[];
     schemas?: unknown[];
     paused?: string[];
     deletions?: Deletions;
@@ -117,6 +120,7 @@ describe.each(levels)('version %i', (level) => {
     if (shares) expect((await readShareGroups(cluster.kafkaPort(1))).progress).toEqual(shares.progress);
     if (delayed) expect(await readDelayedJobs(cluster.kafkaPort(1))).toEqual(delayed);
     if (queues) expect(await readQueues(cluster.kafkaPort(1))).toEqual(queues);
+    if (keptJobs) expect(await readKeptJobs(cluster.kafkaPort(1))).toEqual(keptJobs);
     if (schemas) expect(await readSchemas(cluster.kafkaPort(1))).toEqual(schemas);
     if (security === undefined) return;
     expect(await readSecurity(cluster.kafkaPort(1))).toEqual(security);

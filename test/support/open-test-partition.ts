@@ -25,6 +25,7 @@ export function openTestPartition(
     producerBudget: UNMETERED_BUDGET,
     featureLevel: () => 1,
     hold: undefined,
+    jobKeeper: undefined,
     expiresFutureTimestamps: false,
     records: new TieredLog(stateMachine, { topicId, partition }),
     confirmSettings: (done) => done(true),

@@ -130,7 +130,7 @@ export function oneOf<const Word extends string>(options: {
   default: Word;
   documentation: string;
   type?: ConfigType;
-  /** Ignores case. Do not use it for stored configs: older brokers would reject the value. */
+  /** Ignores case. Do not add it to a stored config: older brokers would reject the value. */
   anyCase?: boolean;
 }): ConfigDefinition<Word> {
   const allowed = options.words.join(' or ');

@@ -1,7 +1,7 @@
 /** The broker properties and group configs of share groups. */
 import { offsetResetIn } from '../../kafka-protocol/share-offset-reset.ts';
 import { LEVEL } from '../../std/feature-level.ts';
-import { boolean, type ConfigDefinition, int, oneOf, text } from './config-definition.ts';
+import { boolean, type ConfigDefinition, int, long, oneOf, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 /** A delivery count has 16 bits on the wire. */
@@ -56,6 +56,12 @@ export const SHARE_PROPERTIES = {
     min: 1,
     max: WAITING_RECORDS_MAX.broker,
     documentation: `A share group gets no new records from a partition while this many wait for another attempt, a dead letter or their key. Beyond ${WAITING_RECORDS_MAX.assured} each, the partitions that a broker leads share a limit of ${WAITING_RECORDS_MAX.broker}.`,
+  }),
+  'group.share.retention.hold.bytes': long({
+    default: 10 * 2 ** 30,
+    min: 0,
+    documentation:
+      'Maximum bytes that the partitions led by a broker keep past their retention, for unfinished jobs and open dead letters. Above this, or on a full disk, the oldest are deleted and counted as lost.',
   }),
   'errors.deadletterqueue.auto.create.topics.enable': boolean({
     default: false,

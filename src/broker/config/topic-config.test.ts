@@ -73,9 +73,22 @@ describe('resolveTopicSettings()', () => {
     expect(resolveTopicSettings(map({ 'remote.storage.enable': 'true' }), NONE, file).cleanupPolicy).toBe('delete');
   });
 
+  test.each([
+    [{}, -1, -1],
+    [{ 'retention.unfinished.ms': '2592000000' }, -1, -1],
+    [{ 'retention.unfinished.ms': '0' }, 3_600_000, -1],
+    [{ 'retention.ms': '5', 'retention.unfinished.ms': '2592000000' }, 2_592_000_005, -1],
+    [{ 'retention.ms': '-1', 'retention.bytes': '7' }, -1, 7],
+  ])('bounds jobs only by what was chosen for the topic: %j', (configs, retentionMs, retentionBytes) => {
+    const file = brokerConfig('log.retention.hours=1\nlog.retention.bytes=100');
+    expect(resolveTopicSettings(map(configs), NONE, file).jobBounds).toEqual({ retentionMs, retentionBytes });
+  });
+
   test("has Kafka's defaults", () => {
     expect(resolveTopicSettings(NONE, NONE, brokerConfig())).toEqual({
       cleanupPolicy: 'delete',
+      delays: { mode: 'auto', maxMs: 2_592_000_000 },
+      jobBounds: { retentionMs: -1, retentionBytes: -1 },
       futureTimestamps: 'auto',
       unfinishedRetentionMs: 0,
       takesDeadLetters: false,

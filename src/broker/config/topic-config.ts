@@ -3,6 +3,7 @@
  * `whyNoEffect` marks those that have no effect here.
  */
 import { LEVEL } from '../../std/feature-level.ts';
+import { QUEUE_UNFINISHED_MS } from '../../std/job-retention.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
@@ -62,20 +63,25 @@ export const TOPIC_CONFIGS = {
   'compression.lz4.level': topic(COMPRESSION_LEVELS['compression.lz4.level'], 'compression.lz4.level'),
   'compression.type': topic(COMPRESSION_TYPE, 'compression.type'),
   'compression.zstd.level': topic(COMPRESSION_LEVELS['compression.zstd.level'], 'compression.zstd.level'),
-  'delayed.delivery.enable': since(
-    LEVEL.delayedJobs,
-    boolean({
-      default: false,
-      documentation:
-        'Share groups get a record with the header flotilla-run-at only from that time on, and retention waits for it. It cannot be turned off again, and excludes compaction.',
-    }),
-  ),
+  'delayed.delivery.enable': {
+    ...topic(
+      oneOf({
+        words: ['auto', 'true', 'false'],
+        default: 'auto',
+        anyCase: true,
+        documentation:
+          'Whether share groups get a record with the header flotilla-run-at only from that time on. With `auto` they do, unless the topic is compacted. `true` also rejects malformed times, and keeps delayed jobs before any group has started. It cannot be turned off again, and excludes compaction.',
+      }),
+    ),
+    levelOf: (mode: string): number => (mode === 'auto' ? LEVEL.keptJobs : LEVEL.delayedJobs),
+  },
   'delayed.delivery.max.ms': since(
     LEVEL.delayedJobs,
     long({
       default: 2_592_000_000,
       min: 0,
-      documentation: 'With delayed.delivery.enable, a record whose time is further ahead than this is rejected.',
+      documentation:
+        'A job whose time is further ahead than this becomes a dead letter. With delayed.delivery.enable=true, it is rejected instead.',
     }),
   ),
   'delete.retention.ms': topic(
@@ -243,7 +249,7 @@ export const TOPIC_CONFIGS = {
       default: 0,
       min: 0,
       documentation:
-        'How much longer than retention.ms the log is kept from the oldest record that a share group has not finished. Without a share group, all records are unfinished, except in a dead-letter topic. retention.bytes still applies.',
+        'How much longer than retention.ms the log is kept from the oldest record that a share group has not finished. Without a share group, all records are unfinished, except in a dead-letter topic. Jobs stay even longer, unless the topic has its own retention.ms, or this is set to anything but 30 days.',
     }),
   ),
   'segment.bytes': topic(
@@ -303,8 +309,8 @@ export function topicConfigCandidates(name: TopicConfigName, layers: ConfigLayer
   const own = layers.topicConfigs.get(name);
   if (own !== undefined) candidates.push({ name, value: own, source: CONFIG_SOURCE.topic });
   // A default that changes later must not start to compact delayed jobs, or records that are in the bucket.
-  const excludesCompaction = (['remote.storage.enable', 'delayed.delivery.enable'] as const).some((each) =>
-    TOPIC_CONFIGS[each].parse(layers.topicConfigs.get(each) ?? 'false'),
+  const excludesCompaction = (['remote.storage.enable', 'delayed.delivery.enable'] as const).some(
+    (each) => `${TOPIC_CONFIGS[each].parse(layers.topicConfigs.get(each) ?? 'false')}` === 'true',
   );
   const isInherited = (value: string): boolean =>
     !(excludesCompaction && name === 'cleanup.policy' && value.includes('compact'));
@@ -341,19 +347,34 @@ export function resolveTopicSettings(
   const policy = value('cleanup.policy');
   const type = value('compression.type');
   const level = type === 'gzip' || type === 'zstd' ? value(`compression.${type}.level`) : 0;
+  const cleanupPolicy = policy === 'none' ? 'delete' : policy;
+  const retentionMs = policy === 'none' ? -1 : value('retention.ms');
+  const retentionBytes = policy === 'none' ? -1 : Math.max(-1, value('retention.bytes'));
+  const unfinishedRetentionMs = value('retention.unfinished.ms');
+  const isTimeChosen =
+    topicConfigs.has('retention.ms') ||
+    (topicConfigs.has('retention.unfinished.ms') && unfinishedRetentionMs !== QUEUE_UNFINISHED_MS);
+  const delayMode = value('delayed.delivery.enable');
   return Object.freeze({
-    cleanupPolicy: policy === 'none' ? 'delete' : policy,
+    cleanupPolicy,
     compaction: {
       dirtyShareMin: value('min.cleanable.dirty.ratio'),
       deleteRetentionMs: value('delete.retention.ms'),
       lagMinMs: value('min.compaction.lag.ms'),
       lagMaxMs: value('max.compaction.lag.ms'),
     },
-    retentionMs: policy === 'none' ? -1 : value('retention.ms'),
-    retentionBytes: policy === 'none' ? -1 : Math.max(-1, value('retention.bytes')),
-    unfinishedRetentionMs: value('retention.unfinished.ms'),
+    retentionMs,
+    retentionBytes,
+    unfinishedRetentionMs,
+    jobBounds: {
+      retentionMs: isTimeChosen && retentionMs >= 0 ? retentionMs + unfinishedRetentionMs : -1,
+      retentionBytes: topicConfigs.has('retention.bytes') ? retentionBytes : -1,
+    },
     takesDeadLetters: value('errors.deadletterqueue.group.enable'),
-    delayMaxMs: value('delayed.delivery.enable') ? value('delayed.delivery.max.ms') : undefined,
+    delays:
+      delayMode === 'auto' && cleanupPolicy !== 'delete'
+        ? undefined
+        : { mode: delayMode, maxMs: value('delayed.delivery.max.ms') },
     futureTimestamps: value('retention.future.timestamps'),
     segmentBytes: value('segment.bytes'),
     segmentMs: value('segment.ms'),

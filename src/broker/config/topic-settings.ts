@@ -26,8 +26,10 @@ export interface TopicSettings {
   readonly unfinishedRetentionMs?: number;
   /** errors.deadletterqueue.group.enable. The default is false. */
   readonly takesDeadLetters?: boolean;
-  /** delayed.delivery.max.ms. Undefined unless delayed.delivery.enable is true. */
-  readonly delayMaxMs?: number | undefined;
+  /** The limits that were chosen for this topic, which even the jobs of workers and dead letters obey. -1: none. */
+  readonly jobBounds?: { readonly retentionMs: number; readonly retentionBytes: number };
+  /** delayed.delivery.enable and delayed.delivery.max.ms. Undefined for `auto` on a compacted topic. */
+  readonly delays?: { readonly mode: 'auto' | 'true' | 'false'; readonly maxMs: number } | undefined;
   /** retention.future.timestamps. The default is `auto`. */
   readonly futureTimestamps?: 'auto' | 'expire' | 'keep';
   readonly segmentBytes: number;

@@ -8,6 +8,7 @@ import type { BadRecord, Inspection, InspectionLimits } from '../../kafka-protoc
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { RecordBatch, stampedHeader } from '../../kafka-protocol/record-batch.ts';
 import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../kafka-protocol/records.ts';
+import { runAtMax } from '../../kafka-protocol/run-at-header.ts';
 import { majority } from '../../raft/core/quorum.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import { LEVEL } from '../../std/feature-level.ts';
@@ -130,7 +131,8 @@ export class BatchAdmission {
   }
 
   #limitsOf(settings: TopicSettings, produceVersion: number): InspectionLimits {
-    const { timestampBeforeMaxMs, timestampAfterMaxMs, delayMaxMs } = settings;
+    const { timestampBeforeMaxMs, timestampAfterMaxMs, delays } = settings;
+    const delayMaxMs = delays?.mode === 'true' ? delays.maxMs : undefined;
     const isTimeLimited = Math.min(timestampBeforeMaxMs, timestampAfterMaxMs) < Number.MAX_SAFE_INTEGER;
     const needsTime = isTimeLimited || delayMaxMs !== undefined;
     const nowMs = needsTime ? (this.#resources.stampMs() ?? this.#resources.clock.wallMs()) : 0;
@@ -337,11 +339,6 @@ function sequenceIn(records: Uint8Array): SequencedBatch | undefined {
 /** Undefined means no limit, as with the default of the largest int64. */
 function timestampMin(nowMs: number, beforeMaxMs: number): number | undefined {
   return beforeMaxMs >= nowMs ? undefined : nowMs - beforeMaxMs;
-}
-
-/** The margin lets a producer whose clock is a little ahead use the longest delay. */
-function runAtMax(nowMs: number, delayMaxMs: number): number {
-  return nowMs + delayMaxMs + Math.min(delayMaxMs / 100, 60_000);
 }
 
 function timestampMax(nowMs: number, afterMaxMs: number): number | undefined {

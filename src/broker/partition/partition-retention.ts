@@ -1,5 +1,6 @@
 /** Enforces retention on the leader, except for records that wait for their time, a share group or the Iceberg export. */
 
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { offset } from '../../std/brands.ts';
 import { type DueTime, storedTime } from '../../std/due-time.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
@@ -9,10 +10,13 @@ import type { PartitionLog } from './partition-log.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import { type RetainedSegment, type RetentionSettings, retentionLogStart } from './retention.ts';
-import type { RetentionHold } from './retention-hold.ts';
+import { type RetentionHold, sizesOnDisk } from './retention-hold.ts';
 import type { DelayedJob } from './shares/delay-block.ts';
-import { DelayHold } from './shares/delay-hold.ts';
+import { type Deletion, type JobKeeper, JobRetention } from './shares/job-retention.ts';
+import type { ShareState } from './shares/share-state.ts';
 import { type StoredPart, withEvenPieces } from './tier/stored-parts.ts';
+
+const NO_LIMITS: RetentionSettings = { retentionMs: -1, retentionBytes: -1 };
 
 export interface PartitionRetentionOptions {
   readonly log: PartitionLog;
@@ -22,6 +26,8 @@ export interface PartitionRetentionOptions {
   readonly onFailure: (error: Error) => void;
   /** Undefined if retention never waits for the export. */
   readonly hold: RetentionHold | undefined;
+  readonly jobKeeper: JobKeeper | undefined;
+  readonly delays: () => TopicSettings['delays'];
   readonly restored: RestoredRecords | undefined;
   /** What retention.future.timestamps=auto means for this topic. */
   readonly expiresFutureTimestamps: boolean;
@@ -31,8 +37,7 @@ export class PartitionRetention {
   /** The log start that a client has last asked this broker for. It lets doctor tell a purge from a loss. */
   requestedStart: number | undefined;
   readonly #options: PartitionRetentionOptions;
-  /** Created for topics with delayed jobs. */
-  #delayHold: DelayHold | undefined;
+  readonly #jobs: JobRetention;
   #searched: Promise<void> | undefined;
   #isMoving = false;
   /** Resolves when the latest move of the log start has ended. */
@@ -41,7 +46,10 @@ export class PartitionRetention {
   #blockedBy: StoredPart | undefined;
 
   constructor(options: PartitionRetentionOptions) {
+    const { log, stateMachine, settings, delays, jobKeeper: keeper, restored } = options;
+    const groups = (): ReadonlyMap<string, ShareState> => stateMachine.shares.groups;
     this.#options = options;
+    this.#jobs = new JobRetention({ log, groups, settings, delays, keeper, pauseMs: restored?.pauseMs ?? 0 });
   }
 
   /** The part whose future timestamp stopped the last {@link maintain}, unless that has been cured since. */
@@ -54,23 +62,17 @@ export class PartitionRetention {
   /** The delayed job that keeps the partition above retention.bytes, if one does. */
   get oversizedBy(): DelayedJob | undefined {
     const { log, settings } = this.#options;
-    const job = this.#delayHold?.heldBy;
+    const job = this.#jobs.heldBy;
     if (job === undefined || !log.isReady || job.offset < log.logStartOffset) return undefined;
     const limits = { retentionMs: -1, retentionBytes: settings().retentionBytes };
     return job.offset < (this.#start(log.parts, limits, undefined, false) ?? 0) ? job : undefined;
   }
 
-  get hasSizeLimit(): boolean {
-    return this.#options.settings().retentionBytes >= 0;
-  }
-
-  /** Whether the topic keeps unfinished jobs, and no share group has started. Dead letters need no reader. */
   get awaitsFirstGroup(): boolean {
-    const { unfinishedRetentionMs = 0, takesDeadLetters } = this.#options.settings();
-    return unfinishedRetentionMs > 0 && !takesDeadLetters && this.#finishedTo === undefined;
+    return this.#jobs.awaitsFirstGroup;
   }
 
-  /** Resolves when the last {@link maintain} has searched the expired records for delayed jobs. */
+  /** Resolves when the last {@link maintain} has searched the expired records for jobs. */
   async searched(): Promise<void> {
     await this.#searched;
   }
@@ -81,7 +83,7 @@ export class PartitionRetention {
     adjust = (retentionMs: number): number => retentionMs,
     dueMsOf: DueTime = storedTime,
   ): void {
-    const { log, settings, confirmSettings } = this.#options;
+    const { log, settings } = this.#options;
     this.#blockedBy = undefined;
     this.#repeatRound = log.isReady ? () => this.maintain(nowMs, adjust, dueMsOf) : undefined;
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
@@ -91,21 +93,22 @@ export class PartitionRetention {
     if (!this.#expiresFuture && start !== this.#start(parts, limits, nowMs, true)) {
       this.#blockedBy = parts.find(({ nextOffset }) => nextOffset > (start ?? 0));
     }
-    const wanted = this.#heldStart(parts, this.#sparingUnfinished(start, nowMs, adjust));
+    const wanted = this.#heldStart(this.#sparingUnfinished(start, nowMs, adjust));
     const to = Math.min(wanted ?? 0, lastStableOffset);
+    if (to <= log.logStartOffset || !this.#jobs.isNeeded) this.#jobs.release();
     if (to <= log.logStartOffset || this.#isMoving) return;
     this.#isMoving = true;
     this.#moved = new Promise((resolve) => {
-      const done = (): void => {
-        this.#isMoving = false;
-        resolve();
-      };
-      const move = (to: number): void => {
-        if (to <= log.logStartOffset) return done();
-        confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
-      };
-      if (settings().delayMaxMs === undefined) move(to);
-      else this.#searched = this.#sparingDelayed(to, dueMsOf, nowMs).then(move).catch(this.#options.onFailure);
+      const move = (deletion: Deletion): void =>
+        this.#delete(deletion, () => {
+          this.#isMoving = false;
+          resolve();
+        });
+      if (!this.#jobs.isNeeded) return move({ to });
+      const bounds = { ...this.#jobBounds, retentionMs: adjust(this.#jobBounds.retentionMs) };
+      const boundTo = this.#start(parts, bounds, nowMs, this.#expiresFuture) ?? 0;
+      const expiry = { to, boundTo, dueMsOf, nowMs: nowMs ?? Number.NEGATIVE_INFINITY };
+      this.#searched = this.#jobs.spare(expiry).then(move).catch(this.#options.onFailure);
     });
   }
 
@@ -115,20 +118,28 @@ export class PartitionRetention {
     await this.#moved;
   }
 
-  /** Where a share group's unfinished records would start if they had only this fraction of their time and size. */
-  startAt(fraction: number, nowMs: number): number {
-    const { log, settings } = this.#options;
-    const { cleanupPolicy, retentionBytes } = settings();
-    if (cleanupPolicy === 'compact') return 0;
-    const limits = { retentionMs: fraction * this.#unfinishedMs, retentionBytes: fraction * retentionBytes };
+  /** The limits at which the unfinished records of this share group, or of the first one, are deleted. */
+  limitsFor(group: ShareState | undefined): RetentionSettings {
+    const { cleanupPolicy, retentionBytes } = this.#options.settings();
+    if (cleanupPolicy === 'compact') return NO_LIMITS;
+    if (group === undefined || this.#jobs.keeps(group)) return this.#jobBounds;
+    return { retentionMs: this.#jobs.unfinishedMs, retentionBytes };
+  }
+
+  /** Where those records would start if they had only this fraction of their time and size. */
+  startAt(group: ShareState | undefined, fraction: number, nowMs: number): number {
+    const { log } = this.#options;
+    const { retentionMs, retentionBytes } = this.limitsFor(group);
+    const limits = { retentionMs: fraction * retentionMs, retentionBytes: fraction * retentionBytes };
     const startIn = (parts: readonly StoredPart[]): number =>
       this.#start(parts, limits, nowMs, this.#expiresFuture) ?? 0;
     const { parts } = log;
     return startIn(withEvenPieces(parts, startIn(parts)));
   }
 
-  /** Releases this partition's retention hold. */
+  /** Releases this partition's retention holds. */
   release(): void {
+    this.#jobs.release();
     this.#options.hold?.release(this.#options.log);
   }
 
@@ -137,33 +148,20 @@ export class PartitionRetention {
     return futureTimestamps === 'auto' ? this.#options.expiresFutureTimestamps : futureTimestamps === 'expire';
   }
 
-  /** The age at which even unfinished records are deleted. */
-  get #unfinishedMs(): number {
-    const { retentionMs, unfinishedRetentionMs = 0 } = this.#options.settings();
-    return retentionMs < 0 ? retentionMs : retentionMs + unfinishedRetentionMs;
+  get #jobBounds(): RetentionSettings {
+    return this.#options.settings().jobBounds ?? NO_LIMITS;
   }
 
-  /** The offset below which all share groups have finished. Undefined if there is none. */
-  get #finishedTo(): number | undefined {
-    const { groups } = this.#options.stateMachine.shares;
-    return groups.size === 0 ? undefined : Math.min(...Array.from(groups.values(), ({ startOffset }) => startOffset));
-  }
-
-  async #sparingDelayed(wanted: number, dueMsOf: DueTime, nowMs = Number.NEGATIVE_INFINITY): Promise<number> {
-    const { log, settings, restored } = this.#options;
-    const before = { settings: settings(), term: log.leaderEpoch, finishedTo: this.#finishedTo ?? 0 };
-    this.#delayHold ??= new DelayHold(log);
-    const rules = {
-      nowMs,
-      finishedTo: before.finishedTo,
-      unfinishedMs: this.#unfinishedMs,
-      pauseMs: restored?.pauseMs ?? 0,
-      dueMsOf,
-    };
-    const freeTo = await this.#delayHold.freeTo(wanted, rules);
-    const isOutdated = settings() !== before.settings || (this.#finishedTo ?? 0) < before.finishedTo;
-    if (isOutdated || !log.isReady || log.leaderEpoch !== before.term) return 0;
-    return freeTo === wanted ? wanted : (log.parts.findLast(({ nextOffset }) => nextOffset <= freeTo)?.nextOffset ?? 0);
+  #delete({ to, onDeleted }: Deletion, done: () => void): void {
+    const { log, confirmSettings } = this.#options;
+    if (to <= log.logStartOffset) return done();
+    confirmSettings((isConfirmed) => {
+      if (!isConfirmed) return done();
+      log.moveLogStart(offset(to), (errorCode) => {
+        if (errorCode === ErrorCode.NONE) onDeleted?.();
+        done();
+      });
+    });
   }
 
   #sparingUnfinished(
@@ -172,10 +170,10 @@ export class PartitionRetention {
     adjust: (retentionMs: number) => number,
   ): number | undefined {
     const { log, settings } = this.#options;
-    const needed = this.#finishedTo ?? (this.awaitsFirstGroup ? 0 : Number.POSITIVE_INFINITY);
+    const needed = this.#jobs.finishedTo;
     if (wanted === undefined || wanted <= needed) return wanted;
     const { parts } = log;
-    const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(this.#unfinishedMs) };
+    const limits = { retentionBytes: settings().retentionBytes, retentionMs: adjust(this.#jobs.unfinishedMs) };
     const overdueTo = this.#start(parts, limits, nowMs, this.#expiresFuture) ?? 0;
     return parts.findLast(({ nextOffset }) => nextOffset <= Math.max(needed, overdueTo))?.nextOffset;
   }
@@ -234,18 +232,12 @@ export class PartitionRetention {
     });
   }
 
-  /** Keeps unexported records. Tiered ones do not count against the hold's disk budget. */
-  #heldStart(parts: readonly RetainedSegment[], wanted: number | undefined): number | undefined {
+  /** Keeps unexported records. */
+  #heldStart(wanted: number | undefined): number | undefined {
     const { log, hold, settings } = this.#options;
     if (hold === undefined) return wanted;
-    if (wanted !== undefined && settings().isExported) {
-      const tieredTo = log.tieredEndOffset ?? 0;
-      const onDisk = parts.map(({ nextOffset, sizeBytes }) => ({
-        nextOffset,
-        sizeBytes: nextOffset <= tieredTo ? 0 : sizeBytes,
-      }));
-      return hold.limit(log, onDisk, wanted, log.exportedOffset ?? 0);
-    }
+    if (wanted !== undefined && settings().isExported)
+      return hold.limit(log, sizesOnDisk(log), wanted, log.exportedOffset ?? 0);
     hold.release(log);
     return wanted;
   }

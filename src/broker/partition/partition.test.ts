@@ -9,7 +9,6 @@ import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { brokerId, logIndex, offset, term } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { LEVEL } from '../../std/feature-level.ts';
-import { SILENT_LOG } from '../../std/log.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { Partition } from './partition.ts';
@@ -55,8 +54,7 @@ beforeEach(async () => {
   fixture = new PartitionFixture();
   await fixture.start();
   group = new FakeRaftGroup(fixture.stateMachine);
-  const { clock } = fixture.resources;
-  hold = new RetentionHold({ clock, log: SILENT_LOG, bytesMax: 1_000_000, isSpaceShort: () => false });
+  hold = new RetentionHold({ bytesMax: 1_000_000, isSpaceShort: () => false });
   partition = openPartition();
 });
 

@@ -35,6 +35,7 @@ import type { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import type { RetentionHold } from './retention-hold.ts';
 import { RetentionPause } from './retention-pause.ts';
+import type { JobKeeper } from './shares/job-retention.ts';
 import { encodeShareCommand, type ShareChange } from './shares/share-command.ts';
 import type { ShareState } from './shares/share-state.ts';
 import type { ColdWaiter } from './tier/cold-reader.ts';
@@ -72,6 +73,8 @@ export interface PartitionOptions {
   readonly featureLevel: () => number;
   /** Without it, retention does not wait for the Iceberg export. */
   readonly hold: RetentionHold | undefined;
+  /** Without it, retention keeps no expired jobs of workers and no dead letters. */
+  readonly jobKeeper: JobKeeper | undefined;
   /** What retention.future.timestamps=auto means for this topic. */
   readonly expiresFutureTimestamps: boolean;
   readonly records: TieredLog;
@@ -164,6 +167,8 @@ export class Partition implements PartitionLog {
       settings: options.settings,
       onFailure: options.resources.onFailure,
       hold: options.hold,
+      jobKeeper: options.jobKeeper,
+      delays: () => this.delays,
       restored: options.restored,
     });
     this.#producerLimits = new ProducerLimits({
@@ -317,8 +322,10 @@ export class Partition implements PartitionLog {
     return this.#settings().cleanupPolicy !== 'compact';
   }
 
-  get hasDelays(): boolean {
-    return this.#settings().delayMaxMs !== undefined;
+  /** Undefined if the topic says nothing about delays, and cannot have them. */
+  get delays(): TopicSettings['delays'] {
+    const { delays } = this.#settings();
+    return delays?.mode === 'auto' && this.#featureLevel() < LEVEL.keptJobs ? undefined : delays;
   }
 
   get unfitCopyBytes(): number | undefined {

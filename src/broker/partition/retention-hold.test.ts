@@ -1,13 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { SILENT_LOG } from '../../std/log.ts';
 import { RetentionHold } from './retention-hold.ts';
 
 const SEGMENTS = [1, 2, 3, 4].map((count) => ({ nextOffset: 10 * count, sizeBytes: 100 }));
 
 function hold(bytesMax: number) {
   const state = { isSpaceShort: false };
-  const clock = { monotonicMs: () => 0, wallMs: () => 0 };
-  const made = new RetentionHold({ clock, log: SILENT_LOG, bytesMax, isSpaceShort: () => state.isSpaceShort });
+  const made = new RetentionHold({ bytesMax, isSpaceShort: () => state.isSpaceShort });
   return { state, made };
 }
 
@@ -24,11 +22,22 @@ describe('RetentionHold', () => {
     const { made } = hold(250);
     const [first, second] = [{ topic: 'a' }, { topic: 'b' }];
     expect(made.limit(first, SEGMENTS, 20, 0)).toBeUndefined();
-    expect(made.limit(second, SEGMENTS, 30, 0)).toBe(30);
+    expect(made.limit(second, SEGMENTS, 30, 0)).toBe(20);
+    expect(made.limit(first, SEGMENTS, 20, 0)).toBe(10);
+    expect(made.heldBytes).toBe(200);
     made.release(first);
     expect(made.limit(second, SEGMENTS, 40, 10)).toBe(20);
     expect([...made.held]).toEqual([[second, 200]]);
     expect(made.heldBytes).toBe(200);
+  });
+
+  it('makes a partition that has filled the limit give way to a small one', () => {
+    const { made } = hold(400);
+    const [large, small] = [{ topic: 'a' }, { topic: 'b' }];
+    expect(made.limit(large, SEGMENTS, 40, 0)).toBeUndefined();
+    expect(made.limit(small, SEGMENTS, 10, 0)).toBeUndefined();
+    expect(made.limit(large, SEGMENTS, 40, 0)).toBe(10);
+    expect(made.heldBytes).toBe(400);
   });
 
   it('keeps unexported tiered records even when the disk is full', () => {

@@ -1,21 +1,15 @@
 /**
- * Delays retention until records are exported to Iceberg, up to a broker-wide byte limit. Above the limit, or on a full
- * disk, retention proceeds, so that the export never blocks producers.
+ * Delays retention for records that are still needed, up to a broker-wide byte limit. Above the limit, or on a full
+ * disk, retention proceeds, so that a hold never blocks producers.
  */
-import type { Clock } from '../../std/environment.ts';
-import type { Log } from '../../std/log.ts';
 import type { LogSegment } from './log/log-segment.ts';
-
-/** A warning is logged from this fraction of the limit on. */
-const WARNING_SHARE = 0.5;
-const WARNING_INTERVAL_MS = 60_000;
+import type { PartitionLog } from './partition-log.ts';
 
 export interface RetentionHoldOptions {
-  readonly clock: Clock;
-  readonly log: Log;
-  /** iceberg.retention.hold.bytes */
   readonly bytesMax: number;
   readonly isSpaceShort: () => boolean;
+  /** Called after each decision. `hasGivenUp` says that records are to be deleted although they are needed. */
+  readonly onDecided?: (hasGivenUp: boolean) => void;
 }
 
 export interface HoldingPartition {
@@ -24,11 +18,18 @@ export interface HoldingPartition {
 
 type HeldSegment = Pick<LogSegment, 'nextOffset' | 'sizeBytes'>;
 
+/** Tiered records do not count against a hold's limit. */
+export function sizesOnDisk({ parts, tieredEndOffset }: PartitionLog): HeldSegment[] {
+  return parts.map(({ nextOffset, sizeBytes }) => ({
+    nextOffset,
+    sizeBytes: nextOffset <= (tieredEndOffset ?? 0) ? 0 : sizeBytes,
+  }));
+}
+
 export class RetentionHold {
   readonly bytesMax: number;
   readonly #options: RetentionHoldOptions;
   readonly #held = new Map<HoldingPartition, number>();
-  #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: RetentionHoldOptions) {
     this.bytesMax = options.bytesMax;
@@ -50,45 +51,39 @@ export class RetentionHold {
     return this.#options.isSpaceShort() ? 0 : this.bytesMax;
   }
 
-  /** Limits the log start `wanted` by retention, given the export progress. Undefined if it must not move. */
+  /** Limits the log start `wanted` by retention, to keep the records from `needed` on. Undefined if it must not move. */
   limit(
     partition: HoldingPartition,
     segments: readonly HeldSegment[],
     wanted: number,
-    exported: number,
+    needed: number,
   ): number | undefined {
     this.#held.delete(partition);
     const going = segments.filter(({ nextOffset }) => nextOffset <= wanted);
-    let heldBytes = going.reduce((sum, { nextOffset, sizeBytes }) => sum + (nextOffset > exported ? sizeBytes : 0), 0);
-    let excessBytes = this.heldBytes + heldBytes - this.limitBytes;
+    let heldBytes = going.reduce((sum, { nextOffset, sizeBytes }) => sum + (nextOffset > needed ? sizeBytes : 0), 0);
     let to: number | undefined;
     for (const { nextOffset, sizeBytes } of going) {
-      if (nextOffset > exported) {
+      if (nextOffset > needed) {
         // With no held bytes left, the rest is tiered and deleting it would free no disk space.
-        if (excessBytes <= 0 || heldBytes === 0) break;
-        excessBytes -= sizeBytes;
+        if (heldBytes === 0 || this.#hasRoomFor(heldBytes)) break;
         heldBytes -= sizeBytes;
       }
       to = nextOffset;
     }
     if (heldBytes > 0) this.#held.set(partition, heldBytes);
-    this.#warn();
+    this.#options.onDecided?.(to !== undefined && to > needed);
     return to;
   }
 
-  /** Call when the partition no longer waits for the export, or is led by another broker. */
+  /** Call when the partition no longer needs expired records, or is led by another broker. */
   release(partition: HoldingPartition): void {
     this.#held.delete(partition);
   }
 
-  #warn(): void {
-    const { clock, log } = this.#options;
-    const { heldBytes, bytesMax } = this;
-    if (heldBytes < bytesMax * WARNING_SHARE || clock.monotonicMs() < this.#warnedMs + WARNING_INTERVAL_MS) return;
-    this.#warnedMs = clock.monotonicMs();
-    log.warn(
-      { heldBytes, bytesMax },
-      'Retention is waiting for the Iceberg export; above iceberg.retention.hold.bytes, records are deleted unexported',
-    );
+  /** The partitions that hold more give way first, when it is their turn. So each counts only up to this size. */
+  #hasRoomFor(bytes: number): boolean {
+    let sum = bytes;
+    for (const other of this.#held.values()) sum += Math.min(other, bytes);
+    return sum <= this.limitBytes;
   }
 }

@@ -5,6 +5,7 @@ import type { Partition } from '../partition/partition.ts';
 import type { PartitionExtension } from '../partition/partition-extension.ts';
 import type { PartitionStateMachine } from '../partition/partition-state-machine.ts';
 import type { RetentionHold } from '../partition/retention-hold.ts';
+import type { JobKeeper } from '../partition/shares/job-retention.ts';
 import type { BackupRecords } from '../partition/tier/backup-records.ts';
 import type { ColdReader } from '../partition/tier/cold-reader.ts';
 import type { ConfirmExtents } from '../partition/tier/tierable-partition.ts';
@@ -14,6 +15,7 @@ import type { AskTransaction, VetoCommit } from '../partition/transaction.ts';
 export interface PartitionHooks {
   /** Keeps retention from deleting records that are not exported yet. */
   readonly hold?: RetentionHold;
+  readonly jobKeeper?: JobKeeper;
   /** Reads tiered records. Without it, no topic is tiered. */
   readonly cold?: ColdReader;
   readonly confirmTiered?: ConfirmExtents;

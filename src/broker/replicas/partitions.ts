@@ -297,6 +297,7 @@ export class Partitions {
       producerIdExpirationMs: this.#options.config['producer.id.expiration.ms'],
       featureLevel: () => this.#options.image().featureLevel,
       hold: this.#hooks.hold,
+      jobKeeper: this.#hooks.jobKeeper,
       records: local.records,
       confirmTiered: this.#hooks.confirmTiered,
       isSpaceShort: this.#options.isSpaceShort,

@@ -1,7 +1,7 @@
 /** `flotilla topics trim`. It deletes up to the offsets that it showed, so records that arrive meanwhile are kept. */
 import { type Command, Option } from 'commander';
 import { visibleTopicConfigs } from '../../client/configs.ts';
-import { DELAYS } from '../../client/expect-delays.ts';
+import { delayModeIn } from '../../client/expect-delays.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { requireOffsets } from '../../client/list-offsets.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
@@ -67,7 +67,7 @@ async function trim(client: KafkaClient, topic: string, options: TrimOptions): P
   const records = cuts.reduce((sum, { start, newStart }) => sum + newStart - start, 0);
   const what = `${counted(records, 'record')} of ${topic}`;
   if (!json) print(`${table(CUTS, cuts)}\n`);
-  if (configs.get(DELAYS)?.trim().toLowerCase() === 'true') await warnOfScheduled(client, topic, cuts);
+  if (delayModeIn(configs) !== 'false') await warnOfScheduled(client, topic, cuts);
   if (!dryRun && records > 0) {
     await confirmDeletion(what, options);
     await apply(client, topic, cuts);

@@ -1,7 +1,7 @@
 /** Counts the delayed jobs that are not due by reading them, for when no share group's leader has done so. */
 import { runAtIn } from '../../kafka-protocol/run-at-header.ts';
 import { visibleTopicConfigs } from '../configs.ts';
-import { DELAYS } from '../expect-delays.ts';
+import { delayModeIn } from '../expect-delays.ts';
 import type { KafkaClient } from '../kafka-client.ts';
 import { type ReadRange, readPartitions } from './read-partitions.ts';
 
@@ -37,5 +37,5 @@ export async function countScheduled(
 
 async function mayHaveDelays(client: KafkaClient, topic: string): Promise<boolean> {
   const configs = await visibleTopicConfigs(client, topic);
-  return configs.size === 0 || configs.get(DELAYS)?.trim().toLowerCase() === 'true';
+  return configs.size === 0 || delayModeIn(configs) !== 'false';
 }

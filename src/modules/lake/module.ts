@@ -4,8 +4,8 @@ import { LAKE } from '../../admin-api/lake.ts';
 import { refuseAll } from '../../admin-api/serve.ts';
 import { hasLake } from '../../broker/config/lake-properties.ts';
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
-import { RetentionHold } from '../../broker/partition/retention-hold.ts';
 import type { Lake } from './export/lake.ts';
+import { exportHold } from './export-hold.ts';
 import { exportedTables } from './exported-tables.ts';
 import { lakeCommands } from './lake-commands.ts';
 import { lakeFindings } from './lake-findings.ts';
@@ -22,9 +22,8 @@ export function lakeModule(
   createExports: CreateExports | undefined,
   others: Pick<TopicExportsOptions, 'recordRefusal' | 'registry'>,
 ): BrokerModule {
-  const { config, environment, log, cluster, raft, isSpaceShort } = core;
-  const bytesMax = config['iceberg.retention.hold.bytes'];
-  const hold = new RetentionHold({ clock: environment.clock, log, bytesMax, isSpaceShort });
+  const { config, cluster, raft } = core;
+  const hold = exportHold(core);
   return {
     partitionHooks: hasLake(config) ? { hold } : {},
     start() {

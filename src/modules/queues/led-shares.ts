@@ -34,6 +34,7 @@ import { RECORD_LOCKS, SHARE_GROUPS, WAITING_RECORDS } from './queue-limits.ts';
 import { SharePartition } from './share-partition.ts';
 import { groupUsage, lockUsage, waitingUsage } from './share-usage.ts';
 import { changeShare, startShare } from './start-share.ts';
+import { TraitProposer } from './trait-proposer.ts';
 import { WaitingFetches } from './waiting-fetches.ts';
 
 const START_RETRY_MS = 200;
@@ -148,7 +149,7 @@ export class LedShares {
     const state = log.shares.get(groupId);
     if (state === undefined || !log.isReady || this.#isStopped || this.#restarting.has(state)) return undefined;
     const known = this.#running.get(state);
-    if (known?.share.host.isCurrent()) return known.share.newJobs.isOutdated ? this.#restart(known) : known.share;
+    if (known?.share.host.isCurrent()) return this.#adapt(known);
     if (known !== undefined) this.#close(known);
     return this.#run(log, groupId, state);
   }
@@ -203,6 +204,7 @@ export class LedShares {
       log.isReady &&
       log.leaderEpoch === term &&
       log.shares.get(groupId) === state;
+    const traits = new TraitProposer(() => this.find(log, groupId));
     const share: SharePartition = new SharePartition({
       groupId,
       log,
@@ -221,6 +223,9 @@ export class LedShares {
       lookahead: () =>
         Math.min(Math.max(Math.ceil(LOOKAHEAD.broker / this.#schedulers.size), LOOKAHEAD.min), budgets.jobsReadAhead),
       hasLeases: () => this.hasLeases,
+      addTrait: (trait) => {
+        if (this.#options.cluster.image.featureLevel >= LEVEL.keptJobs) traits.add(share.host, trait);
+      },
       configs: () => this.configsOf(groupId),
       metadataIndex: () => this.#options.cluster.image.appliedIndex,
       wake: (available) => this.fetches.wake(log, groupId, available),
@@ -265,6 +270,13 @@ export class LedShares {
       },
       'The log does not have the delayed jobs that a share group has counted. The group continues with those in the log',
     );
+  }
+
+  #adapt(running: Running): SharePartition | undefined {
+    const { share } = running;
+    if (!share.newJobs.isOutdated) return share;
+    this.#schedulers.add(running);
+    return share.adapt() ? share : this.#restart(running);
   }
 
   #restart(running: Running): undefined {

@@ -15,6 +15,8 @@ import { GroupLedgers } from './limits/group-ledgers.ts';
 import { serveLimits } from './limits/serve-limits.ts';
 import { queueFindings } from './queue-findings.ts';
 import { QUEUE_METRICS } from './queue-metrics.ts';
+import { jobKeeper } from './retention/job-keeper.ts';
+import { serveLetterCalls } from './retention/letter-calls.ts';
 import { shareHandlers } from './share-handlers.ts';
 import { ShareSessions } from './share-sessions.ts';
 
@@ -63,7 +65,9 @@ export function queuesModule(
     lockHolders: () => new Set(shares.all().flatMap(({ locks }) => locks.all.map(({ value }) => value.memberId))),
   });
   const marker = new LetterMarker(environment.clock, () => shares.all());
+  const keeper = jobKeeper(core);
   return {
+    partitionHooks: { jobKeeper: keeper },
     shares,
     ledgers,
     memoryPools: () => [{ name: 'queued', usedBytes: shares.budget.usedBytes, limitBytes: shares.budget.limitBytes }],
@@ -77,6 +81,7 @@ export function queuesModule(
         return { start: 'errorCode' in shard ? undefined : await shard.start(groupId, topicId, proposed) };
       });
       serveLimits(core, shares, ledgers);
+      serveLetterCalls(raft, shares, () => time.stampNowMs());
       raft.onLeadersChanged((changed) => {
         for (const id of changed) shares.resume(cluster.partitionByGroup(id));
       });
@@ -87,7 +92,7 @@ export function queuesModule(
           jobsHandler({ ...services, shares, marker }),
         ],
         metrics: (registry) => QUEUE_METRICS.register(registry, { shares, sessions }),
-        limits: [...sessions.limits, ...shares.limits, marker.limit],
+        limits: [...sessions.limits, ...shares.limits, marker.limit, keeper.limit],
         *findings() {
           const logs = [...cluster.partitions()].filter((log) => log instanceof Partition);
           yield* queueFindings(shares, deadLetters);

@@ -1,8 +1,9 @@
 /** The records that wait for their first attempt. */
 import type { Isolation } from '../../broker/partition/partition-log.ts';
 import type { OffsetRanges, ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
+import type { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
-import { BatchSource } from './batch-source.ts';
+import type { BatchSource } from './batch-source.ts';
 import type { ShareHost } from './share-host.ts';
 
 /** Records that a fetch may take, each with the number of its deliveries so far. */
@@ -13,6 +14,8 @@ export interface ReadyQueue {
     take(span: OffsetRange): unknown;
   };
   readonly source: BatchSource;
+  /** False if the batch's records must wait after all. */
+  mayTake?(batch: RecordBatch): boolean;
 }
 
 /** Records that are due for another attempt. */
@@ -37,7 +40,9 @@ export interface NewJobs {
 
 /** Whether deliveries depend on the records' headers or keys. */
 export function needsScheduler({ log, state, configs }: ShareHost): boolean {
-  return log.hasDelays || state.blocks.size > 0 || configs()['share.key.ordering.enable'];
+  const mode = log.delays?.mode;
+  const hasDelays = mode === 'true' || (mode === 'auto' && state.traits.hasDelays) || state.blocks.size > 0;
+  return hasDelays || configs()['share.key.ordering.enable'];
 }
 
 export function isolationOf({ configs }: ShareHost): Isolation {
@@ -46,51 +51,4 @@ export function isolationOf({ configs }: ShareHost): Isolation {
 
 export function endOffsetOf(host: ShareHost): number {
   return isolationOf(host) === 'committed' ? host.log.lastStableOffset : host.log.highWatermark;
-}
-
-/** Without delays and order by key, the new jobs are the rest of the log, and no record has to be parsed. */
-export class RestOfLog implements NewJobs {
-  readonly queues: readonly [ReadyQueue];
-  nextOffset: number;
-  readonly #host: ShareHost;
-
-  constructor(host: ShareHost) {
-    this.#host = host;
-    this.nextOffset = host.state.nextOffset;
-    this.queues = [{ offsets: this, source: new BatchSource({ ...host, onReady: () => host.wake(), windowsMax: 1 }) }];
-  }
-
-  get backlogOffset(): number {
-    return this.nextOffset;
-  }
-
-  get isOutdated(): boolean {
-    return needsScheduler(this.#host);
-  }
-
-  get size(): number {
-    return Math.max(0, endOffsetOf(this.#host) - this.nextOffset);
-  }
-
-  /** These records are taken in order, so none can be had while the first is passed over. */
-  firstFrom(offset: number): ValuedRange<number> | undefined {
-    const { nextOffset: from, size } = this;
-    return size > 0 && offset <= from ? { from, to: from + size, value: 0 } : undefined;
-  }
-
-  take({ to }: OffsetRange): void {
-    this.nextOffset = to;
-  }
-
-  dropDeleted(): void {
-    this.nextOffset = Math.max(this.nextOffset, this.#host.log.logStartOffset);
-  }
-
-  review(): void {
-    if (this.size === 0) this.close();
-  }
-
-  close(): void {
-    this.queues[0].source.clear();
-  }
 }

@@ -2,8 +2,6 @@ import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { NO_DETAILS, type ShareOutcome } from '../../broker/partition/shares/settlement.ts';
 import { ShareState } from '../../broker/partition/shares/share-state.ts';
-import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
-import { RUN_AT_HEADER } from '../../kafka-protocol/run-at-header.ts';
 import { ShareHealth } from './health/share-health.ts';
 import { Permits } from './limits/permits.ts';
 import { queueFindings } from './queue-findings.ts';
@@ -103,26 +101,31 @@ test('new jobs and due retries are old after an hour', async () => {
   expect(findings()).toMatchObject([{ code: 'queue-jobs-old' }]);
 });
 
-test.each([
-  [true, 'retention.unfinished.ms'],
-  [false, 'retention.ms'],
-])('deleted jobs are reported for a day (leases: %s)', async (hasLeases, config) => {
-  const { host, health, findings, pass } = queue({ hasLeases });
+test('deleted jobs are reported for a day', async () => {
+  const { host, health, findings, pass } = queue();
   host.state.moveLogStart(3, -1);
   health.noteBacklog({ from: 3, to: 3 });
   await pass(23 * 60);
-  expect(findings()).toMatchObject([{ code: 'queue-jobs-deleted', command: expect.stringContaining(config) }]);
+  expect(findings()).toMatchObject([{ code: 'queue-jobs-deleted' }]);
   await pass(60);
   expect(findings()).toEqual([]);
 });
 
-test.each([true, false])('the advice names retention.bytes only if the topic has that limit (%s)', (hasSizeLimit) => {
-  const { host, health, findings } = queue();
-  Object.assign(host.log.retention, { hasSizeLimit });
-  host.state.moveLogStart(3, -1);
-  health.noteBacklog({ from: 3, to: 3 });
-  expect(findings()[0]!.command!.includes('retention.bytes')).toBe(hasSizeLimit);
-});
+test.each([
+  [true, 1, -1, 'retention.unfinished.ms=MS'],
+  [false, 1, -1, 'retention.ms=MS'],
+  [true, -1, 1, 'retention.bytes=BYTES'],
+  [true, 1, 1, 'retention.unfinished.ms=MS retention.bytes=BYTES'],
+])(
+  'the advice names only the limits that the jobs have (%s, %i, %i)',
+  (hasLeases, retentionMs, retentionBytes, changes) => {
+    const { host, findings } = queue({ hasLeases });
+    Object.assign(host.log.retention, { startAt: () => 1, limitsFor: () => ({ retentionMs, retentionBytes }) });
+    expect(findings()).toMatchObject([
+      { code: 'queue-near-retention', command: `flotilla topics alter emails ${changes}` },
+    ]);
+  },
+);
 
 test('a purge is only a notice, and does not hide a loss', () => {
   const { host, health, findings } = queue();
@@ -137,24 +140,6 @@ test('a purge is only a notice, and does not hide a loss', () => {
   deleteBelow(5);
   host.log.retention.requestedStart = 7;
   expect(deleteBelow(7)).toEqual(['queue-jobs-deleted warning', 'queue-jobs-trimmed notice']);
-});
-
-test('an ignored delay is reported for a day, and a busy queue is only sampled', async () => {
-  const { host, health, findings, pass } = queue();
-  const deliver = (delayMs: number, length = 1) => {
-    const headers = [{ key: RUN_AT_HEADER, value: Buffer.from(`${host.stampMs() + delayMs}`) }];
-    health.ignoredDelays.sample([encodeRecordBatch(Array.from({ length }, () => ({ timestamp: 0, headers })))]);
-  };
-  deliver(-1, 2000);
-  deliver(60_000);
-  expect(findings()).toEqual([]);
-  await pass(1);
-  deliver(1000);
-  expect(findings()).toEqual([]);
-  deliver(60_000);
-  expect(findings()).toMatchObject([{ code: 'queue-delay-ignored' }]);
-  await pass(24 * 60);
-  expect(findings()).toEqual([]);
 });
 
 test.each([

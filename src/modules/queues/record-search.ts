@@ -139,6 +139,7 @@ export class RecordSearch {
         continue;
       }
       const share = shares.find(log, groupId);
+      if (this.#session.isWorker) share?.host.addTrait('hasWorkers');
       if (share !== undefined) found.push(share);
       else if (!shares.start(log, groupId)) this.#partitions.report(target, NO_ROOM);
     }

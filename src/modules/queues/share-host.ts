@@ -2,6 +2,7 @@ import type { ShareConfigs } from '../../broker/config/share-configs.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import type { DelayBlock } from '../../broker/partition/shares/delay-block.ts';
 import type { ShareState } from '../../broker/partition/shares/share-state.ts';
+import type { ShareTraits } from '../../broker/partition/shares/share-traits.ts';
 import type { DueTime } from '../../std/due-time.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { WorkBudgets } from '../../std/work-budgets.ts';
@@ -22,6 +23,8 @@ export interface ShareHost {
   readonly lookahead: () => number;
   /** Whether the feature level allows leases, and details in settlements. */
   readonly hasLeases: () => boolean;
+  /** Stores a trait of the group, if it lacks it and the feature level allows it. */
+  readonly addTrait: (trait: keyof ShareTraits) => void;
   readonly configs: () => ShareConfigs;
   /** The index of the metadata that the configs come from. */
   readonly metadataIndex: () => number;

@@ -177,6 +177,7 @@ class Queue {
       waitingMax: () => 10,
       lookahead: () => 10,
       hasLeases: () => true,
+      addTrait: expect.unreachable,
       configs: () => CONFIGS,
       metadataIndex: () => 0,
       stampMs: () => this.time.now,

@@ -30,12 +30,13 @@ import {
   type NewJobs,
   needsScheduler,
   type ReadyQueue,
-  RestOfLog,
   type RetryQueue,
 } from './new-jobs.ts';
 import { type Departure, inherited, type NewLock, RecordLocks, returned } from './record-locks.ts';
+import { RestOfLog } from './rest-of-log.ts';
 import { recordsPerFetch } from './retry-rules.ts';
-import { Scheduler } from './scheduler/scheduler.ts';
+import type { Inherited } from './scheduler/core/types.ts';
+import { inheritedFrom, Scheduler } from './scheduler/scheduler.ts';
 import type { ShareHost } from './share-host.ts';
 import { ShareProposer } from './share-proposer.ts';
 import { SWEEP_MS, SweepTimer } from './sweep-timer.ts';
@@ -57,9 +58,9 @@ export class SharePartition {
   readonly locks: RecordLocks;
   readonly health: ShareHealth;
   readonly permits: Permits;
-  readonly newJobs: NewJobs;
+  newJobs: NewJobs;
   /** It is also `newJobs`. A group has one only with delays or order by key. */
-  readonly scheduler: Scheduler | undefined;
+  scheduler: Scheduler | undefined;
   /** The records that are due for another attempt, with the number of deliveries so far. */
   readonly #retries: RetryQueue;
   /** The same for suspects, which a member gets one at a time. */
@@ -92,7 +93,7 @@ export class SharePartition {
     this.#suspects = { offsets: new OffsetRanges(), source };
     this.#proposer = new ShareProposer(host, (settlements) => this.#didSettle(settlements));
     this.#sweep = new SweepTimer(host, () => this.#endLocksAndDelays());
-    this.scheduler = needsScheduler(host) ? this.#createScheduler() : undefined;
+    this.scheduler = needsScheduler(host) ? this.#createScheduler(inheritedFrom(host.state)) : undefined;
     this.newJobs = this.scheduler ?? new RestOfLog(host);
     this.#places = [
       this.#retries.offsets,
@@ -114,6 +115,24 @@ export class SharePartition {
     this.#hasCurrentConfigs = true;
     this.scheduler?.start();
     this.review();
+  }
+
+  /**
+   * Replaces `newJobs` once it is outdated. Returns false if the group must start again instead, which ends the locks
+   * of other clients.
+   */
+  adapt(): boolean {
+    if (this.scheduler !== undefined || this.host.configs()['share.key.ordering.enable']) return false;
+    this.newJobs.close();
+    this.scheduler = this.#createScheduler({
+      nextOffset: this.newJobs.nextOffset,
+      blocks: [],
+      started: [],
+      unstarted: [],
+    });
+    this.newJobs = this.scheduler;
+    if (this.#hasCurrentConfigs) this.scheduler.start();
+    return true;
   }
 
   close(): void {
@@ -322,12 +341,13 @@ export class SharePartition {
     return this.isFull ? [] : this.newJobs.queues;
   }
 
-  #createScheduler(): Scheduler {
-    return new Scheduler(this.host, {
+  #createScheduler(inherited: Inherited): Scheduler {
+    return new Scheduler(this.host, inherited, {
       proposer: this.#proposer,
       blockedMax: () => this.waitingMax - this.failedCount,
       holds: (range) => this.#isInPlace(range),
       skip: (spans) => void this.#finish(spans, 'skipped'),
+      reject: (spans, reason) => void this.#finish(spans, 'rejected', reason),
       skipRetries: (spans) => void this.#finish(this.#takeRetries(spans), 'skipped'),
       review: () => this.review(),
     });
@@ -375,6 +395,7 @@ export class SharePartition {
         next = source.availableFrom;
         continue;
       }
+      if (queue.mayTake?.(batch) === false) break;
       // Compaction and aborted transactions leave gaps before a batch.
       const isGap = from < batch.baseOffset;
       const span = { from, to: Math.min(range.to, isGap ? batch.baseOffset : batch.lastOffset + 1) };
@@ -423,10 +444,13 @@ export class SharePartition {
     assert(sizeOf(taken) === size, 'A delivery to a share group has ended twice');
   }
 
-  #finish(spans: readonly OffsetRange[], outcome: 'skipped' | 'archived'): Promise<ErrorCode> {
-    return this.#proposer.settle(
-      spans.map(({ from, to }) => ({ from, to, outcome, deliveries: 0, details: NO_DETAILS })),
-    );
+  #finish(
+    spans: readonly OffsetRange[],
+    outcome: 'skipped' | 'archived' | 'rejected',
+    reason = '',
+  ): Promise<ErrorCode> {
+    const details = { ...NO_DETAILS, reason };
+    return this.#proposer.settle(spans.map(({ from, to }) => ({ from, to, outcome, deliveries: 0, details })));
   }
 
   async #confirm(): Promise<ErrorCode> {

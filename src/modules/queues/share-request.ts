@@ -172,7 +172,6 @@ export class ShareRequest {
 
   #deliver({ share, delivery, records, sizeBytes }: Acquired): void {
     share.deliver(delivery);
-    share.health.ignoredDelays.sample(records);
     const acquiredRecords = delivery.ranges.map(({ from, to, value }) => ({
       firstOffset: from,
       lastOffset: to - 1,

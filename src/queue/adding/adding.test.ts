@@ -113,7 +113,8 @@ describe.concurrent('a queue', () => {
   });
 
   test('rejects a delay that the topic would ignore, until that is fixed or after it was recreated', async (t) => {
-    await cluster.createTopic('plain', 3);
+    const configs = { 'delayed.delivery.enable': false };
+    await cluster.createTopic('plain', { partitions: 3, configs });
     const { add } = await open(t, 'plain');
     const delayed = () => add(many(3).map((job) => ({ ...job, delayMs: 60_000 })));
     await expect(Reflect.apply(add, undefined, [{ value: 'x' }, { delay: 1 }])).rejects.toThrow('one argument');
@@ -123,7 +124,7 @@ describe.concurrent('a queue', () => {
     await alterConfigs(client, { kind: 'topic', name: 'plain' }, [{ name: 'delayed.delivery.enable', value: 'true' }]);
     await until(() => delayed().then(Boolean, () => false));
     await deleteTopics(client, ['plain']);
-    await cluster.createTopic('plain', 1);
+    await cluster.createTopic('plain', { partitions: 1, configs });
     await Promise.all([expect(delayed()).rejects.toThrow(advice), add(many(3))]);
     expect(await valuesIn('plain')).toEqual(['0', '1', '2']);
   });

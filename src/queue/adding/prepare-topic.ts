@@ -4,11 +4,12 @@ import { DELAYS } from '../../client/expect-delays.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
 import { createTopic } from '../../client/topics.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { QUEUE_UNFINISHED_MS } from '../../std/job-retention.ts';
 import { missingDefaults } from '../own-configs.ts';
 import { expectAllowed, hasCode, needs } from '../permissions.ts';
 import type { QueueOptions } from '../queue.d.cts';
 
-const CONFIGS = { [DELAYS]: 'true', 'retention.unfinished.ms': `${30 * 86_400_000}` };
+const CONFIGS = { [DELAYS]: 'true', 'retention.unfinished.ms': `${QUEUE_UNFINISHED_MS}` };
 /** For Kafka, and below feature level 16. The cluster's default could be to compact the jobs. */
 const PLAIN_CONFIGS = { 'cleanup.policy': 'delete' };
 

@@ -61,7 +61,7 @@ describe.concurrent('a queue', () => {
     ['earliest', 2],
   ] as const)('counts what a new group that starts at %s would get', async ([value, waiting], t) => {
     const name = `from-${waiting}`;
-    await cluster.createTopic(name, 1);
+    await cluster.createTopic(name, { partitions: 1, configs: { 'delayed.delivery.enable': false } });
     await cluster.produce(name, [
       { value: 'old', timestamp: Date.now() - 7_200_000 },
       { value: 'undelayed', headers: { 'flotilla-run-at': `${Date.now() + 3_600_000}` } },
@@ -72,7 +72,7 @@ describe.concurrent('a queue', () => {
 
   test('pauses and resumes a group', async (t) => {
     const { add, counts, pause, resume } = await open(t, 'paused', 1);
-    await pause('paused');
+    await pause('paused', { allowUnknownGroup: true });
     await add({ value: 'job' });
     expect(await counts('paused')).toEqual({ ...NONE, waiting: 1, isPaused: true });
     await resume('paused');

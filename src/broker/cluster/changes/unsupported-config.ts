@@ -46,8 +46,8 @@ function unservedDelays(
 ): string | undefined {
   const settings = settingsOf(context, configs);
   const before = topic.configs && settingsOf(context, topic.configs);
-  if (settings.delayMaxMs === undefined) {
-    if (before?.delayMaxMs === undefined) return undefined;
+  if (settings.delays?.mode !== 'true') {
+    if (before?.delays?.mode !== 'true') return undefined;
     return 'Config delayed.delivery.enable must stay true, because waiting jobs would run early. To reject new delays, set delayed.delivery.max.ms=0';
   }
   if (isInternalTopic(topic.name)) return 'Config delayed.delivery.enable is not supported for internal topics';

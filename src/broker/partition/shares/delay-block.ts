@@ -1,6 +1,7 @@
 /**
  * Delayed jobs stay in the log, and a share group stores one block for thousands of them. The group still owes a record
- * within a block exactly if it has a time, and does not come before the block's `first` in the order of time and offset.
+ * within a block exactly if it has a time up to `lastMs`, and does not come before the block's `first` in the order of
+ * time and offset.
  */
 
 import type { OffsetRange } from '../../../std/offset-range.ts';
@@ -45,5 +46,5 @@ export function byRunAt(some: DelayedJob, other: DelayedJob): number {
 
 /** Whether the group still owes this job from the block's range. */
 export function owes(block: DelayBlock, job: DelayedJob): boolean {
-  return byRunAt(job, block.first) >= 0;
+  return byRunAt(job, block.first) >= 0 && job.runAtMs <= block.lastMs;
 }

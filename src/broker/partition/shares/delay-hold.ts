@@ -2,7 +2,7 @@
  * Keeps retention from deleting delayed jobs. It reads the records that are about to go, so it needs no stored state,
  * and also protects the jobs of a group that has not started yet.
  */
-import { runAtOf } from '../../../kafka-protocol/run-at-header.ts';
+import { runAtMax, runAtOf } from '../../../kafka-protocol/run-at-header.ts';
 import type { DueTime } from '../../../std/due-time.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { scanRecords } from '../scan-records.ts';
@@ -21,6 +21,8 @@ export interface HoldRules {
   /** The time between a recovery point and its restore, in which no worker could run the jobs. */
   readonly pauseMs: number;
   readonly dueMsOf: DueTime;
+  /** Set unless the topic has enabled delays. Only unfinished jobs with at most this delay are then needed. */
+  readonly impliedMaxMs: number | undefined;
 }
 
 export class DelayHold {
@@ -52,16 +54,18 @@ export class DelayHold {
     return Math.min(from, to);
   }
 
-  #knownFreeTo({ nowMs, finishedTo, unfinishedMs }: HoldRules): number {
+  #knownFreeTo({ nowMs, finishedTo, unfinishedMs, impliedMaxMs }: HoldRules): number {
     const free = this.#free;
-    return free && nowMs >= free.nowMs && finishedTo >= free.finishedTo && unfinishedMs <= free.unfinishedMs
-      ? free.to
-      : 0;
+    const least = impliedMaxMs === undefined ? 0 : finishedTo;
+    if (free === undefined || impliedMaxMs !== free.impliedMaxMs) return least;
+    const isStillFree = nowMs >= free.nowMs && finishedTo >= free.finishedTo && unfinishedMs <= free.unfinishedMs;
+    return isStillFree ? Math.max(free.to, least) : least;
   }
 }
 
 function isNeeded({ runAtMs, offset }: DelayedJob, rules: HoldRules): boolean {
-  const { nowMs, finishedTo, unfinishedMs, pauseMs, dueMsOf } = rules;
+  const { nowMs, finishedTo, unfinishedMs, pauseMs, dueMsOf, impliedMaxMs } = rules;
+  if (impliedMaxMs !== undefined && Number.isFinite(nowMs) && runAtMs > runAtMax(nowMs, impliedMaxMs)) return false;
   // No worker can run a job during a skip, so skipped time counts only for finished ones.
   if (offset < finishedTo) return nowMs < dueMsOf({ runAtMs, offset });
   return nowMs < runAtMs + Math.max(unfinishedMs, DUE_KEPT_MIN_MS) + pauseMs;

@@ -8,6 +8,7 @@ import type { ValuedRange } from './offset-ranges.ts';
 import { settlement } from './settlement.ts';
 import type { ShareChange } from './share-command.ts';
 import { awaitsAttempt, type LastAttempt, ShareState } from './share-state.ts';
+import { joinTraits, NO_TRAITS, shareTraits } from './share-traits.ts';
 
 export const SHARE_GROUPS_PER_PARTITION_MAX = 100;
 
@@ -35,7 +36,8 @@ const BLOCKS = list(delayBlock);
 const MARKS = struct({ handledCount: int64, ranges: list(markedRange) });
 /**
  * From feature level 16, a negated epoch says that blocks of delayed jobs follow the group's progress. From level 17,
- * the marks of dead letters follow if the next offset is stored as -1 minus itself.
+ * the marks of dead letters follow if the next offset is stored as -1 minus itself. From level 18, the group's traits
+ * follow if the count of accepted records is stored in that way.
  */
 const GROUP: Layout<readonly [groupId: string, ShareState]> = {
   write(writer, [groupId, state]) {
@@ -43,9 +45,12 @@ const GROUP: Layout<readonly [groupId: string, ShareState]> = {
     const epoch = blocks.length > 0 ? -state.epoch : state.epoch;
     const hasMarks = state.marks.rangeCount > 0 || state.handledCount > 0;
     const nextOffset = hasMarks ? -1 - state.nextOffset : state.nextOffset;
-    PROGRESS.write(writer, { groupId, ...state, epoch, nextOffset, unfinished: state.unfinished.all });
+    const hasTraits = state.traits !== NO_TRAITS;
+    const totals = hasTraits ? { ...state.totals, accepted: -1 - state.totals.accepted } : state.totals;
+    PROGRESS.write(writer, { groupId, ...state, epoch, nextOffset, totals, unfinished: state.unfinished.all });
     if (blocks.length > 0) BLOCKS.write(writer, blocks);
     if (hasMarks) MARKS.write(writer, { handledCount: state.handledCount, ranges: state.marks.all });
+    if (hasTraits) shareTraits.write(writer, state.traits);
   },
   read(reader) {
     const { groupId, epoch, nextOffset, metadataIndex, totals, unfinished } = PROGRESS.read(reader);
@@ -57,6 +62,10 @@ const GROUP: Layout<readonly [groupId: string, ShareState]> = {
       const { handledCount, ranges } = MARKS.read(reader);
       state.handledCount = handledCount;
       state.marks = new LetterMarks(ranges);
+    }
+    if (totals.accepted < 0) {
+      state.totals.accepted = -1 - totals.accepted;
+      state.traits = shareTraits.read(reader);
     }
     return [groupId, state];
   },
@@ -114,6 +123,12 @@ export class PartitionShares {
       case 'forgetMarks':
         for (const range of known?.marksBefore(change.beforeMs) ?? []) known!.marks.forget(range);
         return ErrorCode.NONE;
+      case 'addTraits':
+        if (known !== undefined) known.traits = joinTraits(known.traits, change.traits);
+        return ErrorCode.NONE;
+      case 'loseLetters':
+        known?.loseLetters(change.count, change.atMs);
+        return ErrorCode.NONE;
       case 'delete':
         this.#groups.delete(change.groupId);
         return ErrorCode.NONE;
@@ -123,7 +138,8 @@ export class PartitionShares {
         if (known !== undefined && change.kind === 'start') return ErrorCode.NONE;
         const offset = Math.max(startOffset, Math.min(change.offset, endOffset));
         const state = new ShareState(index, offset);
-        if (known !== undefined) state.marks = known.marks;
+        state.marks = known?.marks ?? state.marks;
+        state.traits = known?.traits ?? state.traits;
         this.#groups.set(change.groupId, state);
         return ErrorCode.NONE;
       }

@@ -8,6 +8,7 @@ import { delayBlock, type Rescheduling } from './delay-block.ts';
 import { handling } from './letter-marks.ts';
 import { type Settlement, settlement } from './settlement.ts';
 import type { MarkedLetter } from './share-state.ts';
+import { type ShareTraits, shareTraits } from './share-traits.ts';
 
 interface Bodies {
   /** Does nothing if the group has started already. */
@@ -32,12 +33,26 @@ interface Bodies {
     readonly letters: readonly MarkedLetter[];
   };
   forgetMarks: { readonly groupId: string; readonly beforeMs: number };
+  /** These two need feature level 18. A trait that is set stays set. */
+  addTraits: { readonly groupId: string; readonly traits: ShareTraits };
+  /** Retention has deleted this many of the group's open dead letters. */
+  loseLetters: { readonly groupId: string; readonly count: number; readonly atMs: number };
 }
 
 export type ShareChange = { [Kind in keyof Bodies]: { readonly kind: Kind } & Bodies[Kind] }[keyof Bodies];
 
 const FIRST_KIND = 60;
-const KINDS = ['start', 'reset', 'delete', 'settle', 'reschedule', 'mark', 'forgetMarks'] as const;
+const KINDS = [
+  'start',
+  'reset',
+  'delete',
+  'settle',
+  'reschedule',
+  'mark',
+  'forgetMarks',
+  'addTraits',
+  'loseLetters',
+] as const;
 const groupId = compactString;
 const settlements = repeated(settlement);
 const spans = list(struct({ from: int64, to: int64 }));
@@ -70,6 +85,8 @@ const BODIES: { readonly [Kind in keyof Bodies]: Codec<Bodies[Kind]> } = {
     }),
   ),
   forgetMarks: binary(struct({ groupId, beforeMs: int64 })),
+  addTraits: binary(struct({ groupId, traits: shareTraits })),
+  loseLetters: binary(struct({ groupId, count: int64, atMs: int64 })),
 };
 
 /** The header has no time, because the partition's time tells retention when it was last written to. */

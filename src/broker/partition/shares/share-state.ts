@@ -8,6 +8,7 @@ import { type DelayBlock, owes, type Rescheduling } from './delay-block.ts';
 import { LetterMarks, type LetterRound, MARK_RANGES_MAX } from './letter-marks.ts';
 import { OffsetRanges, sizeOf, spanOf, type ValuedRange } from './offset-ranges.ts';
 import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
+import { NO_TRAITS } from './share-traits.ts';
 
 /** The latest settlement of an unfinished record. A delivery without a lease counts only once it has ended. */
 export interface LastAttempt extends Omit<Settlement, 'from' | 'to'> {
@@ -36,7 +37,8 @@ export class ShareState {
   readonly totals: ShareTotals;
   /** Unlike the rest, they outlast a reset, because the letters do. */
   marks = new LetterMarks();
-  /** How many of `totals.dead` have been retried, discarded or resent. */
+  traits = NO_TRAITS;
+  /** How many of `totals.dead` have been retried, discarded or resent, or have lost their letters. */
   handledCount = 0;
   /** The partition's time when unfinished records were last deleted. It serves only doctor, and a restart forgets it. */
   deletedAtMs: number | undefined;
@@ -94,6 +96,19 @@ export class ShareState {
     if (how === 'retried') this.unfinished.set(spanOf(letter.offset), NO_ATTEMPT);
     // The job may have died before a reset.
     if (how !== 'copied') this.handledCount = Math.min(this.handledCount + 1, this.totals.dead);
+  }
+
+  /** Whether the letter is still needed. That of a retried job may become its last copy, until the job is finished. */
+  needsLetter(letter: LetterRound): boolean {
+    const isLatest = letter.round + 1 === this.marks.roundOf(letter.offset);
+    const how = this.marks.handlingOf(letter);
+    if (how === 'retried') return isLatest && this.unfinished.overlaps(spanOf(letter.offset));
+    return how === undefined;
+  }
+
+  loseLetters(count: number, atMs: number): void {
+    this.handledCount = Math.min(this.handledCount + count, this.totals.dead);
+    this.#noteDeleted(count, atMs);
   }
 
   /** An unfinished job keeps its mark, so that the duplicates of its next letter have the same round. */

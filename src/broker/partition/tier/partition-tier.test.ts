@@ -12,7 +12,6 @@ import {
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome } from '../../../raft/raft-group.ts';
 import { logIndex, offset, term } from '../../../std/brands.ts';
-import { SILENT_LOG } from '../../../std/log.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { parseBrokerConfig } from '../../config/parse-broker-config.ts';
 import { resolveTopicSettings } from '../../config/topic-config.ts';
@@ -56,7 +55,6 @@ beforeEach(async () => {
 
 function open(backups?: BackupRecords): void {
   group = new FakeRaftGroup(fixture.stateMachine);
-  const { clock } = fixture.resources;
   partition = openTestPartition(fixture, {
     ...ORDERS,
     group,
@@ -65,7 +63,7 @@ function open(backups?: BackupRecords): void {
     records: new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket, backups }),
     confirmTiered: async (_, extents) => Math.min(confirmedTo, extents.at(-1)!.next),
     isSpaceShort: () => isSpaceShort,
-    hold: new RetentionHold({ clock, log: SILENT_LOG, bytesMax: 10_000, isSpaceShort: () => false }),
+    hold: new RetentionHold({ bytesMax: 10_000, isSpaceShort: () => false }),
   });
 }
 
@@ -140,7 +138,7 @@ describe('PartitionTier', () => {
     await Promise.all([tier.relist(bucket.putList(extents, 1), 1), commit()]);
 
     configs['retention.ms'] = '1000';
-    expect(retention.startAt(1e-12, 20_001)).toBe(20);
+    expect(retention.startAt(undefined, 1e-12, 20_001)).toBe(20);
     await maintain(21_000);
     expect(partition.logStartOffset).toBe(8);
     await Promise.all([

@@ -1,9 +1,8 @@
-/** Jobs that die, hang, wait or run early. A failure's reason can hold a record's data, so no finding quotes it. */
+/** Jobs that die, hang or wait. A failure's reason can hold a record's data, so no finding quotes it. */
 
 import { type Advice, advise, type Finding } from '../../../admin-api/finding.ts';
 import { ageText } from '../../../std/age-text.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { byGroup, partitionName } from './affected-groups.ts';
 import { OLD_MS, olderThan, oldestLock, runningMs, waitingMs } from './job-ages.ts';
@@ -13,13 +12,11 @@ const MINUTE_MS = 60_000;
 /** The alert rules have the same two thresholds. */
 const HUNG_MS = 10 * MINUTE_MS;
 const HELD_UP_MS = MINUTE_MS;
-const EARLY_REPORTED_MS = 24 * 60 * MINUTE_MS;
 
 export function* jobFindings(shares: readonly SharePartition[]): Generator<Finding> {
   yield* dyingJobs(shares);
   yield* hungJobs(shares);
   yield* oldJobs(shares);
-  yield* earlyJobs(shares);
 }
 
 export function adviseDescribing(text: string, { host }: SharePartition): Advice {
@@ -73,25 +70,6 @@ function* oldJobs(shares: readonly SharePartition[]): Generator<Finding> {
       cause: `Its workers are stopped, paused or too slow${first.scheduler?.busiestKey ? ', or a job holds its key for long' : ''}. Jobs in ${partitionName(first)} have waited for ${ageText(waitingMs(first))}`,
       consequence: 'The jobs run late, and retention may delete them first',
       ...adviseDescribing('Start more workers, or delete the group if it is no longer used. To see its workers', first),
-    };
-  }
-}
-
-function* earlyJobs(shares: readonly SharePartition[]): Generator<Finding> {
-  const hasRunEarly = ({ host, health: { ignoredDelays } }: SharePartition): boolean =>
-    ignoredDelays.latest !== undefined && host.stampMs() - ignoredDelays.latest.deliveredMs < EARLY_REPORTED_MS;
-  for (const { first, about } of byGroup(shares.filter(hasRunEarly))) {
-    const { offset } = first.health.ignoredDelays.latest!;
-    yield {
-      code: 'queue-delay-ignored',
-      severity: 'warning',
-      ...about('got delayed jobs before their time in the last 24 hours'),
-      cause: `The job at offset ${offset} of ${partitionName(first)} had a delay, but the topic lacks delayed.delivery.enable=true`,
-      consequence: 'Jobs with the header flotilla-run-at run at once',
-      ...advise(
-        `Enable delays, which needs feature level ${LEVEL.delayedJobs} and a topic without compaction`,
-        flotillaCommand('topics', 'alter', { operand: first.host.log.topic }, 'delayed.delivery.enable=true'),
-      ),
     };
   }
 }

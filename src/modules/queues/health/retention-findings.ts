@@ -3,14 +3,16 @@
 import { type Advice, advise, type Finding } from '../../../admin-api/finding.ts';
 import { aboutPartitions } from '../../../broker/findings/named.ts';
 import type { Partition } from '../../../broker/partition/partition.ts';
+import type { ShareState } from '../../../broker/partition/shares/share-state.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import { counted } from '../../../std/counted.ts';
-import { RETENTION_USED } from '../../../std/job-warnings.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { byGroup, partitionName } from './affected-groups.ts';
 import { wayToSpeedUp } from './limit-findings.ts';
 
 const REPORTED_MS = 24 * 3_600_000;
+/** The share of its retention from which an unfinished job is about to be deleted. */
+const RETENTION_USED = 0.75;
 
 export function* retentionFindings(shares: readonly SharePartition[]): Generator<Finding> {
   for (const { first, about } of byGroup(shares.filter(isNearRetention))) {
@@ -32,9 +34,10 @@ export function* retentionFindings(shares: readonly SharePartition[]): Generator
       code: 'queue-jobs-deleted',
       severity: 'warning',
       ...about('lost unfinished jobs in the last 24 hours'),
-      cause: `Retention or a DeleteRecords request deleted them. So far, ${partitionName(first)} has lost ${counted(first.host.state.totals.deleted, 'job')}`,
+      cause: `Retention or a DeleteRecords request deleted them, or their open dead letters. So far, ${partitionName(first)} has lost ${counted(first.host.state.totals.deleted, 'job')}`,
       consequence: 'These jobs never run, and have no dead letters. This warning ends a day after the last loss',
-      ...adviseKeeping('Unless that was intended, produce the jobs again, and keep unfinished ones longer', first),
+      remedy:
+        'Unless that was intended, produce the jobs again. Then raise the retention that is set for their topic or their dead-letter topic. Without one, they have exceeded group.share.retention.hold.bytes, or a disk was full',
     };
   }
   for (const { about } of byGroup(shares.filter(({ health }) => health.deletedAgoMs('trimmed') < REPORTED_MS))) {
@@ -53,7 +56,7 @@ export function* retentionFindings(shares: readonly SharePartition[]): Generator
 export function* unreadJobFindings(logs: readonly Partition[], nowMs: number): Generator<Finding> {
   const near = logs.filter(
     ({ isReady, retention, logStartOffset }) =>
-      isReady && retention.awaitsFirstGroup && logStartOffset < retention.startAt(RETENTION_USED, nowMs),
+      isReady && retention.awaitsFirstGroup && logStartOffset < retention.startAt(undefined, RETENTION_USED, nowMs),
   );
   if (near.length === 0) return;
   yield {
@@ -67,7 +70,7 @@ export function* unreadJobFindings(logs: readonly Partition[], nowMs: number): G
     consequence: 'Deleted records are never delivered, and get no dead letters',
     ...advise(
       'Start a worker, or keep the records longer. If the topic is not a queue, set retention.unfinished.ms=0 instead',
-      commandToKeep(near[0]!, 'retention.unfinished.ms'),
+      commandToKeep(near[0]!, undefined, 'retention.unfinished.ms'),
     ),
   };
 }
@@ -75,15 +78,19 @@ export function* unreadJobFindings(logs: readonly Partition[], nowMs: number): G
 /** Delayed jobs can be old without being at risk. */
 function isNearRetention({ host: { log, state, stampMs }, scheduler }: SharePartition): boolean {
   const oldest = scheduler?.mode.hasDelays ? scheduler.oldestImmediateOffset : state.startOffset;
-  return Math.max(oldest, log.logStartOffset) < log.retention.startAt(RETENTION_USED, stampMs());
+  return Math.max(oldest, log.logStartOffset) < log.retention.startAt(state, RETENTION_USED, stampMs());
 }
 
-function adviseKeeping(text: string, { host: { log, hasLeases } }: SharePartition): Advice {
-  return advise(text, commandToKeep(log, hasLeases() ? 'retention.unfinished.ms' : 'retention.ms'));
+function adviseKeeping(text: string, { host: { log, state, hasLeases } }: SharePartition): Advice {
+  return advise(text, commandToKeep(log, state, hasLeases() ? 'retention.unfinished.ms' : 'retention.ms'));
 }
 
-/** A size limit on a topic that has none would be one more way to lose jobs. */
-function commandToKeep({ topic, retention }: Partition, timeConfig: string): string {
-  const size = retention.hasSizeLimit ? ['retention.bytes=BYTES'] : [];
-  return flotillaCommand('topics', 'alter', { operand: topic }, `${timeConfig}=MS`, ...size);
+/** A limit that the jobs do not have yet would be one more way to lose them. */
+function commandToKeep({ topic, retention }: Partition, group: ShareState | undefined, timeConfig: string): string {
+  const { retentionMs, retentionBytes } = retention.limitsFor(group);
+  const changes = [
+    ...(retentionMs >= 0 ? [`${timeConfig}=MS`] : []),
+    ...(retentionBytes >= 0 ? ['retention.bytes=BYTES'] : []),
+  ];
+  return flotillaCommand('topics', 'alter', { operand: topic }, ...changes);
 }

@@ -5,7 +5,6 @@ import { LatestFailures } from '../../../kafka-protocol/latest-failures.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { ShareHost } from '../share-host.ts';
 import { BacklogAge } from './backlog-age.ts';
-import { IgnoredDelays } from './ignored-delays.ts';
 import { LatestReasons } from './latest-reasons.ts';
 import { type Outcomes, RecentOutcomes } from './recent-outcomes.ts';
 
@@ -17,7 +16,6 @@ export type Deletion = 'lost' | 'trimmed';
 export class ShareHealth {
   readonly failures = new LatestFailures(REASONS_MAX);
   readonly reasons = new LatestReasons();
-  readonly ignoredDelays: IgnoredDelays;
   readonly #host: ShareHost;
   readonly #outcomes = new RecentOutcomes();
   readonly #backlog = new BacklogAge();
@@ -27,7 +25,6 @@ export class ShareHealth {
 
   constructor(host: ShareHost) {
     this.#host = host;
-    this.ignoredDelays = new IgnoredDelays(host);
     this.#deletedCount = host.state.totals.deleted;
     if (host.state.deletedAtMs !== undefined) this.#noteDeleted(host.state.deletedAtMs);
   }

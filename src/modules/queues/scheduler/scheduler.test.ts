@@ -59,7 +59,7 @@ class Queue {
   readonly log = {
     topic: 'jobs',
     partition: 0,
-    hasDelays: true,
+    delays: { mode: 'true', maxMs: Number.POSITIVE_INFINITY },
     logStartOffset: 0,
     retention: {},
     localStartOffset: 0,
@@ -175,6 +175,7 @@ class Queue {
       waitingMax: () => this.#waitingMax,
       lookahead: () => Math.min(this.#waitingMax, 10_000),
       hasLeases: () => true,
+      addTrait: () => expect.unreachable('A topic with delays needs no trait'),
       configs: () => this.configs as never,
       metadataIndex: () => 0,
       stampMs: () => time.wallMs(),

@@ -1,8 +1,9 @@
 /** Runs the scheduler's core for one share group and partition: it reads the log, proposes changes and keeps the timer. */
 import type { DelayBlock, Rescheduling } from '../../../broker/partition/shares/delay-block.ts';
 import { OffsetRanges, sizeOf, type ValuedRange } from '../../../broker/partition/shares/offset-ranges.ts';
-import { awaitsAttempt, type LastAttempt } from '../../../broker/partition/shares/share-state.ts';
+import { awaitsAttempt, type LastAttempt, type ShareState } from '../../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { runAtMax } from '../../../kafka-protocol/run-at-header.ts';
 import { assert, unreachable, violated } from '../../../std/assert.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { BatchSource } from '../batch-source.ts';
@@ -13,6 +14,7 @@ import { SweepTimer } from '../sweep-timer.ts';
 import type { BusiestKey } from './core/ready-jobs.ts';
 import { SchedulerCore } from './core/scheduler-core.ts';
 import {
+  type Inherited,
   type JobsRead,
   ORIGINS,
   type Origin,
@@ -23,6 +25,7 @@ import {
 import { JobReader, type ReadStall, ReadsEndedError, type SchedulerMode } from './job-reader.ts';
 
 const WINDOWS = 64;
+const TOO_LATE = "The job's time is beyond the topic's delayed.delivery.max.ms";
 
 export interface SchedulerOwner {
   readonly proposer: Pick<ShareProposer, 'reschedule'>;
@@ -32,6 +35,8 @@ export interface SchedulerOwner {
   holds(range: OffsetRange): boolean;
   /** Finishes offsets that have no job. */
   skip(ranges: readonly OffsetRange[]): void;
+  /** Gives up jobs that have not started. */
+  reject(ranges: readonly OffsetRange[], reason: string): void;
   /** Finishes those of these offsets that wait for another attempt. */
   skipRetries(ranges: readonly OffsetRange[]): void;
   /** Calls {@link Scheduler.review}, and then wakes the fetches. */
@@ -49,24 +54,16 @@ export class Scheduler implements NewJobs {
   readonly #timer: SweepTimer;
   #deletedTo: number;
 
-  constructor(host: ShareHost, owner: SchedulerOwner) {
+  constructor(host: ShareHost, inherited: Inherited, owner: SchedulerOwner) {
     const { log, state, configs, budgets, dueMsOf } = host;
     this.#host = host;
     this.#owner = owner;
     this.mode = {
-      hasDelays: log.hasDelays || state.blocks.size > 0,
+      hasDelays: obeysDelays(host) || state.blocks.size > 0,
       isOrdered: configs()['share.key.ordering.enable'],
       isolation: isolationOf(host),
     };
-    this.#core = new SchedulerCore(
-      { ...this.mode, jobsPerBlock: budgets.jobsPerBlock, dueMsOf },
-      {
-        nextOffset: state.nextOffset,
-        blocks: state.blocks.all.map(({ value }) => value),
-        started: state.unfinished.all.filter(({ value }) => !isUnstarted(value) && mayRunAgain(value)),
-        unstarted: state.unfinished.all.filter(({ value }) => isUnstarted(value)),
-      },
-    );
+    this.#core = new SchedulerCore({ ...this.mode, jobsPerBlock: budgets.jobsPerBlock, dueMsOf }, inherited);
     this.#reader = new JobReader(host, this.mode);
     this.#queues = {
       block: this.#createQueue('block'),
@@ -87,9 +84,9 @@ export class Scheduler implements NewJobs {
 
   get isOutdated(): boolean {
     const { hasDelays, isOrdered, isolation } = this.mode;
-    const { log, configs } = this.#host;
+    const { configs } = this.#host;
     return (
-      (log.hasDelays && !hasDelays) ||
+      (obeysDelays(this.#host) && !hasDelays) ||
       configs()['share.key.ordering.enable'] !== isOrdered ||
       isolationOf(this.#host) !== isolation
     );
@@ -111,7 +108,7 @@ export class Scheduler implements NewJobs {
 
   /** The jobs that are known not to be due. */
   get scheduledCount(): number {
-    return this.#core.scheduledCount(this.#host.jobClockMs());
+    return this.#core.scheduledCount(this.#nowMs);
   }
 
   /** The monotonic time since which delayed jobs have been ready without a break. */
@@ -129,7 +126,7 @@ export class Scheduler implements NewJobs {
 
   /** Whether jobs wait in the log because the group holds too many. */
   get isHeldUp(): boolean {
-    const isOverdue = this.#core.firstDeferredMs <= this.#host.jobClockMs();
+    const isOverdue = this.#core.firstDeferredMs <= this.#nowMs;
     return this.blockedCount >= this.#owner.blockedMax() && (isOverdue || this.nextOffset < endOffsetOf(this.#host));
   }
 
@@ -182,6 +179,21 @@ export class Scheduler implements NewJobs {
     for (const { source } of Object.values(this.#queues)) source.clear();
   }
 
+  /** Once the topic has disabled delays, the jobs that still wait are all due. */
+  get #nowMs(): number {
+    return this.#host.log.delays?.mode === 'false' ? Number.MAX_SAFE_INTEGER : this.#host.jobClockMs();
+  }
+
+  /** A topic that has enabled delays has checked its jobs. Without a dead letter or the time, a job had better wait. */
+  get #runAtMaxMs(): number {
+    const { log, configs, jobClockMs, stampMs } = this.#host;
+    const { delays } = log;
+    if (delays?.mode !== 'auto' || configs()['errors.deadletterqueue.topic.name'] === '')
+      return Number.POSITIVE_INFINITY;
+    const nowMs = jobClockMs();
+    return Number.isFinite(nowMs) ? runAtMax(Math.max(nowMs, stampMs()), delays.maxMs) : Number.POSITIVE_INFINITY;
+  }
+
   #createQueue(origin: Origin): ReadyQueue {
     const core = this.#core;
     const offsets = core.ready.queues[origin];
@@ -206,7 +218,8 @@ export class Scheduler implements NewJobs {
   #situation(): Situation {
     const host = this.#host;
     return {
-      nowMs: this.mode.hasDelays ? host.jobClockMs() : Number.NEGATIVE_INFINITY,
+      nowMs: this.mode.hasDelays ? this.#nowMs : Number.NEGATIVE_INFINITY,
+      runAtMaxMs: this.#runAtMaxMs,
       monotonicMs: host.clock.monotonicMs(),
       logStartOffset: host.log.logStartOffset,
       localStartOffset: host.log.localStartOffset,
@@ -243,6 +256,8 @@ export class Scheduler implements NewJobs {
         return;
       case 'skip':
         return this.#owner.skip(effect.ranges);
+      case 'reject':
+        return this.#owner.reject(effect.ranges, TOO_LATE);
       case 'skipRetries':
         return this.#owner.skipRetries(effect.ranges);
       case 'reportMismatch':
@@ -268,6 +283,9 @@ export class Scheduler implements NewJobs {
 
   async #readNew(range: OffsetRange, jobsMax: number): Promise<SchedulerEvent> {
     const records = await this.#reader.readNew(range, jobsMax);
+    // A later leader must not run these early, even if the group is no longer ordered.
+    if (this.#host.log.delays?.mode === 'auto' && records.jobs.some(({ runAtMs }) => runAtMs !== undefined))
+      this.#host.addTrait('hasDelays');
     if (records.jobs.length >= this.#host.lookahead()) this.#host.budgets.filled('jobsReadAhead');
     return { kind: 'didReadNew', records };
   }
@@ -311,6 +329,19 @@ export class Scheduler implements NewJobs {
     const { ready, nextOffset } = this.#core;
     return Math.min(ready.queues.immediate.first?.from ?? nextOffset, blocked?.from ?? nextOffset);
   }
+}
+
+export function inheritedFrom({ nextOffset, blocks, unfinished }: ShareState): Inherited {
+  return {
+    nextOffset,
+    blocks: blocks.all.map(({ value }) => value),
+    started: unfinished.all.filter(({ value }) => !isUnstarted(value) && mayRunAgain(value)),
+    unstarted: unfinished.all.filter(({ value }) => isUnstarted(value)),
+  };
+}
+
+function obeysDelays({ log: { delays } }: ShareHost): boolean {
+  return delays !== undefined && delays.mode !== 'false';
 }
 
 function isUnstarted({ outcome, deliveries }: LastAttempt): boolean {

@@ -83,11 +83,15 @@ export class DelayedTopic implements Workload {
 
   async #create(client: VirtualClient): Promise<boolean> {
     const { replicationFactor, tier } = this.#options;
+    const { seed, hasDistantJobs, retention } = this.#plan;
+    // With `auto`, only a group that has started keeps a job from expiring. Clocks that go back must not kill any.
+    const isAuto = seed % 2 === 0 && !hasDistantJobs && Object.keys(retention).length === 0;
     const configs = Object.entries({
-      'delayed.delivery.enable': 'true',
+      'delayed.delivery.enable': isAuto ? 'auto' : 'true',
+      ...(isAuto && { 'delayed.delivery.max.ms': `${10_000 * DAY_MS}` }),
       ...(tier && { ...tier.topicConfigs, 'local.retention.bytes': '0' }),
       'segment.bytes': '2000',
-      ...this.#plan.retention,
+      ...retention,
     }).map(([name, value]) => ({ name, value }));
     const topics = [{ name: DELAYED, numPartitions: 1, replicationFactor, assignments: [], configs }];
     const response = await client.ask(createTopicsApi, 4, { topics, timeoutMs: 1_000, validateOnly: false }, 2_000);

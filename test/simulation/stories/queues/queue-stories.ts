@@ -4,6 +4,7 @@ import { DEAD_JOB_STORIES } from './dead-jobs.ts';
 import * as delayedJobs from './delayed-jobs.ts';
 import * as heldKeys from './held-keys.ts';
 import { ID_STORIES } from './job-ids.ts';
+import * as keptJobs from './kept-jobs.ts';
 import * as limitedGroups from './limited-groups.ts';
 import * as orderedJobs from './ordered-jobs.ts';
 import {
@@ -42,6 +43,7 @@ export const QUEUE_STORIES = {
   ...delayedJobs,
   ...heldKeys,
   ...ID_STORIES,
+  ...keptJobs,
   ...limitedGroups,
   ...orderedJobs,
   ...repeatingJobs,

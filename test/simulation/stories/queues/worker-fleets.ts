@@ -36,7 +36,7 @@ export async function idleWorker(seed: number): Promise<void> {
 /** It fails each job at once, and so is always the first to ask for more. Alone, it does get the retries. */
 export async function brokenWorker(seed: number): Promise<void> {
   const stage = await WorkerStage.form(seed);
-  const healthy = await stage.start({ concurrency: 5 }, (_, process) => process.sleep(200));
+  const healthy = await stage.start({ concurrency: 5, attempts: 5, backoffMs: 0 }, (_, process) => process.sleep(200));
   await stage.start({ concurrency: 5 }, () => Promise.reject(new Error('The password is wrong')));
   await stage.add(150);
   await stage.untilFinished();

@@ -36,6 +36,8 @@ interface OpenBlock {
   bytesLeft: number;
   /** The latest time of a job since `from` that the block does not owe. An earlier job would make it owed again. */
   passedMs: number;
+  /** The earliest time of a job since `from` that was too far ahead. A job at or after it would make that one owed. */
+  tooLateMs: number;
 }
 
 export interface BlockChange {
@@ -109,24 +111,30 @@ export class DelayBlocks {
   }
 
   /**
-   * Plans to defer those of these new jobs that are due at `fromMs` or later, and returns the others as `rest`. A block
-   * that starts before `localStartOffset` takes no more jobs, or they would depend on the bucket too.
+   * Plans to defer those of these new jobs that are due at `fromMs` or later and have a time up to `toMs`, and returns the
+   * others as `rest`. A block that starts before `localStartOffset` takes no more jobs, or they would depend on the
+   * bucket too.
    */
   planDeferral(
     jobs: readonly Job[],
-    fromMs: number,
+    { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
     localStartOffset: number,
   ): { readonly change: BlockChange | undefined; readonly rest: readonly Job[] } {
     const shiftMs = this.#order.shiftMsAt(jobs[0]!.offset);
     let open = this.#extensible(shiftMs, Math.max(localStartOffset, this.#logStartOffset));
     // Whatever follows the open block's first job would count as owed once the block is extended over it.
     const runAtMsMin = Math.min(fromMs - shiftMs, open?.block.first.runAtMs ?? Number.POSITIVE_INFINITY);
-    const isDeferred = (job: Job): job is Job & DelayedJob => isDelayed(job) && job.runAtMs >= runAtMsMin;
+    const isDeferred = (job: Job): job is Job & DelayedJob =>
+      isDelayed(job) && job.runAtMs >= runAtMsMin && job.runAtMs <= toMs;
     const deferred = jobs.filter(isDeferred);
     const rest = jobs.filter((job) => !isDeferred(job));
     if (deferred.length === 0) return { change: undefined, rest };
     const sorted = deferred.toSorted(byRunAt);
-    if (open !== undefined && sorted[0]!.runAtMs < this.#open!.passedMs) open = this.#seal();
+    if (open !== undefined) {
+      const { passedMs, tooLateMs } = this.#open!;
+      const lastMs = Math.max(open.block.lastMs, sorted.at(-1)!.runAtMs);
+      if (sorted[0]!.runAtMs < passedMs || lastMs >= earliestAfter(toMs, rest, tooLateMs)) open = this.#seal();
+    }
     const range = { from: open?.block.from ?? deferred[0]!.offset, to: deferred.at(-1)!.offset + 1 };
     const index = (open?.index ?? BlockIndex.EMPTY).with(sorted);
     const change = changeOf([{ block: blockOf(range, index), index }], sorted, { deferred: spansOf(deferred) });
@@ -134,11 +142,15 @@ export class DelayBlocks {
   }
 
   /** To be called for each read of new jobs, after its deferral, with the jobs that were not deferred. */
-  didPass(rest: readonly Job[], sizeBytes: number): void {
+  didPass(rest: readonly Job[], sizeBytes: number, toMs: number): void {
     const open = this.#open;
     if (open === undefined) return;
     open.bytesLeft -= sizeBytes;
-    open.passedMs = latestMs(rest, open.passedMs);
+    open.passedMs = latestMs(
+      rest.filter(({ runAtMs = 0 }) => runAtMs <= toMs),
+      open.passedMs,
+    );
+    open.tooLateMs = earliestAfter(toMs, rest, open.tooLateMs);
   }
 
   /** Merges the indexes, and plans to take the earliest jobs out of their blocks. */
@@ -203,7 +215,13 @@ export class DelayBlocks {
     for (const [at, block] of blocks.entries()) if (block.count > 0) this.#all.push({ block, index: indexes[at]! });
     if (deferred.length > 0) {
       const bytesLeft = BLOCK_BYTES.first + BLOCK_BYTES.perBlock * this.#all.length;
-      this.#open ??= { from: blocks[0]!.from, jobsEver: 0, bytesLeft, passedMs: 0 };
+      this.#open ??= {
+        from: blocks[0]!.from,
+        jobsEver: 0,
+        bytesLeft,
+        passedMs: 0,
+        tooLateMs: Number.POSITIVE_INFINITY,
+      };
       assert(this.#open.from === blocks[0]!.from, 'Jobs were deferred into a block that is not the open one');
       this.#open.jobsEver += jobs.length;
     } else if (this.#open !== undefined) {
@@ -304,6 +322,13 @@ function withoutFirst({ block, index }: IndexedBlock, count: number): IndexedBlo
   const rest = index.withoutFirst(count);
   const first = rest.length > 0 ? rest.at(0) : block.first;
   return { block: { ...block, count: block.count - count, first }, index: rest };
+}
+
+function earliestAfter(afterMs: number, jobs: readonly Job[], atMostMs: number): number {
+  return jobs.reduce(
+    (earliest, { runAtMs = 0 }) => (runAtMs > afterMs ? Math.min(earliest, runAtMs) : earliest),
+    atMostMs,
+  );
 }
 
 function latestMs(jobs: readonly Pick<Job, 'runAtMs'>[], atLeastMs: number): number {

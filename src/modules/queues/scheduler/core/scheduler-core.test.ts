@@ -15,7 +15,8 @@ const DAY_MS = 86_400_000;
 interface ModelJob extends Job {
   /** For a job without a delay, the time of its arrival. */
   readonly dueMs: number;
-  state: 'new' | 'running' | 'done' | 'gap';
+  readonly addedMs: number;
+  state: 'new' | 'running' | 'done' | 'gap' | 'tooLate';
   /** It was dead, and has been retried. */
   isRevived?: true;
 }
@@ -40,9 +41,16 @@ class World {
   #timerMs = Number.POSITIVE_INFINITY;
   #inheritedCount = 0;
 
-  constructor({ seed = 1, isOrdered = false, lookahead = 4, blockedMax = 1_000, jobsPerBlock = 8 } = {}) {
+  constructor({
+    seed = 1,
+    isOrdered = false,
+    lookahead = 4,
+    blockedMax = 1_000,
+    jobsPerBlock = 8,
+    delayMaxMs = Infinity,
+  } = {}) {
     this.random = new SeededRandom(seed);
-    this.options = { isOrdered, lookahead, blockedMax, jobsPerBlock };
+    this.options = { isOrdered, lookahead, blockedMax, jobsPerBlock, delayMaxMs };
     this.failOver();
   }
 
@@ -57,6 +65,7 @@ class World {
         key: this.options.isOrdered ? key : undefined,
         runAtMs: delayMs === undefined ? undefined : this.nowMs + delayMs,
         dueMs: this.nowMs + (delayMs ?? 0),
+        addedMs: this.nowMs,
         state: isGap ? 'gap' : 'new',
       });
     }
@@ -186,9 +195,15 @@ class World {
   #step(event: SchedulerEvent) {
     const { nowMs, logStartOffset, localStartOffset, core } = this;
     const situation = { ...this.options, nowMs, logStartOffset, localStartOffset, endOffset: this.jobs.length };
-    for (const effect of core.step(event, { ...situation, monotonicMs: nowMs, hasRoomForCopies: true })) {
+    for (const effect of core.step(event, {
+      ...situation,
+      runAtMaxMs: nowMs + this.options.delayMaxMs,
+      monotonicMs: nowMs,
+      hasRoomForCopies: true,
+    })) {
       if (effect.kind === 'setTimer') this.#timerMs = Math.min(this.#timerMs, nowMs + Math.min(effect.inMs, 1_000));
       else if (effect.kind === 'reportMismatch') this.mismatches.push(effect.found - effect.block.count);
+      else if (effect.kind === 'reject') this.#reject(effect.ranges);
       else if (effect.kind === 'admit')
         for (const offset of offsetsOf(effect.ranges))
           assert(this.jobs[offset]!.state === 'new', `Job ${offset} returns`);
@@ -196,6 +211,15 @@ class World {
       if (effect.kind === 'reschedule') this.#proposedAtStart = logStartOffset;
     }
     this.#checkMemory();
+  }
+
+  #reject(ranges: readonly OffsetRange[]) {
+    for (const offset of offsetsOf(ranges)) {
+      const job = this.jobs[offset]!;
+      assert(job.state === 'new' && job.runAtMs! - job.addedMs > this.options.delayMaxMs, `Job ${offset} is given up`);
+      job.state = 'tooLate';
+      this.#settle(spanOf(offset), 'accepted');
+    }
   }
 
   /** Each limit can be exceeded by the reads and promotions that were under way, and by the jobs that were nearly due. */
@@ -305,12 +329,14 @@ function expectAllDueToRun(world: World) {
 
 test('the core starts the same jobs as a model that keeps all of them in memory, and holds only a few', () => {
   const steps = fc.array(fc.tuple(fc.nat(ACTIONS.length - 1), fc.nat(15)), { maxLength: 150, size: 'max' });
-  const property = fc.property(anyOptions, steps, (options, steps) => {
-    const world = new World(options);
+  const delayLimits = fc.constantFrom(Infinity, Infinity, 4_000, DAY_MS / 2);
+  const property = fc.property(anyOptions, delayLimits, steps, (options, delayMaxMs, steps) => {
+    const world = new World({ ...options, delayMaxMs });
     for (const [action, n] of steps) ACTIONS[action]!(world, n);
     expectAllDueToRun(world);
     for (const { offset, runAtMs, state } of world.jobs.slice(world.logStartOffset))
-      if (state !== 'gap') expect(world.state.isFinished(offset, runAtMs)).toBe(state === 'done');
+      if (state !== 'gap')
+        expect(world.state.isFinished(offset, runAtMs)).toBe(state === 'done' || state === 'tooLate');
     const waiting = world.jobs.slice(world.logStartOffset).filter(({ state }) => state === 'new');
     if (world.core.nextOffset === world.jobs.length)
       expect(world.core.scheduledCount(world.nowMs)).toBe(waiting.length);
@@ -414,6 +440,22 @@ test.each([
   expect(world.jobs.filter(({ state }) => state !== 'done')).toEqual([]);
 });
 
+test('jobs that are too far ahead are given up, and neither split a block nor return once the limit has passed them', () => {
+  const world = new World({ lookahead: 50, jobsPerBlock: 100, delayMaxMs: 60_000 });
+  for (let left = 10; left > 0; left--) {
+    world.add(2, (at) => ({ delayMs: at === 0 ? 50_000 : 70_000 }));
+    world.respond();
+  }
+  expect([world.state.blocks.rangeCount, world.state.deferredCount]).toEqual([1, 10]);
+  world.wait(20_000);
+  world.add(1, () => ({ delayMs: 55_000 }));
+  world.respond();
+  world.failOver();
+  world.wait(60_000);
+  expect(world.drain().sort((a, b) => a - b)).toEqual(Array.from({ length: 11 }, (_, at) => 2 * at));
+  expect([world.state.startOffset, world.mismatches]).toEqual([21, []]);
+});
+
 test('a block that differs from the log without a reason is reported, and the jobs of the log run', () => {
   const world = new World({ lookahead: 50 });
   world.add(4, () => ({ delayMs: 5_000 }));
@@ -448,7 +490,7 @@ test('the core stops at a job that is taken twice, or read twice', () => {
     { hasDelays: false, isOrdered: true, jobsPerBlock: 8, dueMsOf: ({ runAtMs }) => runAtMs },
     { nextOffset: 0, blocks: [], started: [], unstarted: [] },
   );
-  const offsets = { logStartOffset: 0, localStartOffset: 0, endOffset: 2 };
+  const offsets = { logStartOffset: 0, localStartOffset: 0, endOffset: 2, runAtMaxMs: Infinity };
   const situation = { ...offsets, nowMs: 0, monotonicMs: 0, lookahead: 9, blockedMax: 9, hasRoomForCopies: true };
   expect(core.step({ kind: 'start' }, situation)).toEqual([{ kind: 'readNew', range: { from: 0, to: 2 }, jobsMax: 9 }]);
   const job = { offset: 0, runAtMs: undefined, key: 'key' };

@@ -244,7 +244,8 @@ export class SchedulerCore {
       return;
     }
     this.#skipGaps(read.ranges, jobs);
-    if (read.purpose === 'unstarted') return this.#admit(this.#takeover.didReadUnstarted(read, jobs), 'block');
+    if (read.purpose === 'unstarted')
+      return this.#admit(this.#takeover.didReadUnstarted(read, jobs), 'block', this.#situation.runAtMaxMs);
     assert(this.#promotedReads.delete(read), 'Unexpected records of promoted jobs');
     this.#admit(jobs, 'block');
   }
@@ -276,27 +277,28 @@ export class SchedulerCore {
   #placeArrival(): void {
     const arrival = this.#arrival;
     if (typeof arrival !== 'object') return;
-    const { nowMs, localStartOffset } = this.#situation;
+    const { nowMs, runAtMaxMs, localStartOffset } = this.#situation;
     // A job that was due before these arrived must be ahead of them.
     if (this.#options.isOrdered && this.firstDeferredMs <= Math.min(arrival.readMs, nowMs)) return;
     const jobs = arrival.jobs.filter(({ offset }) => offset >= this.#logStartOffset);
-    if (!jobs.some(isDelayed)) return this.#admitArrival(arrival, jobs);
+    if (!jobs.some(isDelayed)) return this.#admitArrival(arrival, jobs, runAtMaxMs);
     if (this.#change !== undefined) return;
-    const { change, rest } = this.#blocks.planDeferral(jobs, nowMs + AHEAD_MS, localStartOffset);
-    if (change === undefined) return this.#admitArrival(arrival, rest);
+    const horizon = { fromMs: nowMs + AHEAD_MS, toMs: runAtMaxMs };
+    const { change, rest } = this.#blocks.planDeferral(jobs, horizon, localStartOffset);
+    if (change === undefined) return this.#admitArrival(arrival, rest, runAtMaxMs);
     this.#arrival = 'deferring';
     this.#propose(change, (isApplied) => {
-      if (isApplied) this.#admitArrival(arrival, rest);
+      if (isApplied) this.#admitArrival(arrival, rest, runAtMaxMs);
       else this.#arrival = arrival;
     });
   }
 
-  #admitArrival({ jobs, to, sizeBytes }: Arrival, rest: readonly Job[]): void {
-    this.#blocks.didPass(rest, sizeBytes);
+  #admitArrival({ jobs, to, sizeBytes }: Arrival, rest: readonly Job[], runAtMaxMs: number): void {
+    this.#blocks.didPass(rest, sizeBytes, runAtMaxMs);
     this.#skipGaps([{ from: this.#nextOffset, to }], jobs);
     this.#nextOffset = to;
     this.#arrival = undefined;
-    this.#admit(rest, 'log');
+    this.#admit(rest, 'log', runAtMaxMs);
   }
 
   #readBlocks(): void {
@@ -392,14 +394,17 @@ export class SchedulerCore {
   }
 
   /** `origin` is for the jobs with a time. */
-  #admit(found: readonly Job[], origin: DelayedOrigin): void {
+  #admit(found: readonly Job[], origin: DelayedOrigin, runAtMaxMs = Number.POSITIVE_INFINITY): void {
     const jobs = found.filter(({ offset }) => offset >= this.#logStartOffset);
     if (jobs.length > 0) this.#emit({ kind: 'admit', ranges: spansOf(jobs) });
     const immediate: Job[] = [];
+    const tooLate: Job[] = [];
     for (const job of jobs) {
-      if (isDelayed(job)) this.#nearlyDue.push({ offset: job.offset, runAtMs: job.runAtMs, key: job.key, origin });
-      else immediate.push(job);
+      if (!isDelayed(job)) immediate.push(job);
+      else if (job.runAtMs > runAtMaxMs) tooLate.push(job);
+      else this.#nearlyDue.push({ offset: job.offset, runAtMs: job.runAtMs, key: job.key, origin });
     }
+    if (tooLate.length > 0) this.#emit({ kind: 'reject', ranges: spansOf(tooLate) });
     this.#makeReady(immediate, 'immediate');
   }
 

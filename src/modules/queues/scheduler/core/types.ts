@@ -37,6 +37,8 @@ export interface SchedulerOptions {
 export interface Situation {
   /** The time by which jobs are due. It is -Infinity while it is unknown. */
   readonly nowMs: number;
+  /** A new job with a later time is given up. */
+  readonly runAtMaxMs: number;
   readonly monotonicMs: number;
   readonly logStartOffset: number;
   /** The records before this offset are only in the bucket. */
@@ -104,6 +106,8 @@ export type SchedulerEffect =
   | { readonly kind: 'admit'; readonly ranges: readonly OffsetRange[] }
   /** These offsets have no job, so they are finished. */
   | { readonly kind: 'skip'; readonly ranges: readonly OffsetRange[] }
+  /** The times of these jobs are too far ahead, so they are dead. */
+  | { readonly kind: 'reject'; readonly ranges: readonly OffsetRange[] }
   /** The records of these started jobs are gone, so they get no further attempt. */
   | { readonly kind: 'skipRetries'; readonly ranges: readonly OffsetRange[] }
   /** The log has `found` jobs for this block, and neither a deletion nor a transaction explains the difference. */
