@@ -143,6 +143,21 @@ test('dead jobs are chosen by offset, key or reason, and neither a retry nor a r
   ]);
 });
 
+test('a run with the ends of its dry run leaves out the jobs that have died since', async () => {
+  const { client, queue, dead, finish } = await queueWith(outage().handler);
+  await queue.add(jobs('a', 'b'));
+  await finish();
+  const group = await openJobGroup(client, 'mailer');
+  const request = { how: 'discarded', selection: {}, isDryRun: false, signal } as const;
+  const { ends } = await handleDeadJobs(client, group, { ...request, isDryRun: true });
+  await queue.add(jobs('c'));
+  await finish();
+  const ofAnotherTopic = { ...request, until: { ...ends, topicId: 'another' } };
+  await expect(handleDeadJobs(client, group, ofAnotherTopic)).rejects.toThrow('is not the one');
+  expect(await handleDeadJobs(client, group, { ...request, until: ends })).toMatchObject({ jobs: 2 });
+  expect(await dead()).toEqual([2]);
+});
+
 test('a job that dies again is a new dead job, and a letter is checked against its record', async () => {
   const { cluster, client, queue, list, dead, handle, resend, finish } = await queueWith(outage().handler);
   await queue.add(jobs('a', 'b'));

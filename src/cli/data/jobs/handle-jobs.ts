@@ -40,9 +40,10 @@ export async function handleJobs(client: KafkaClient, task: Task, options: Handl
   progress(`${execute ? doing : 'Reading'} the dead jobs`);
   const selection = { jobs, key, reason };
   const handled = await handleDeadJobs(client, jobGroup, { how, selection, isDryRun: !execute, signal });
-  const { examples, rejected, problems } = handled;
+  const { examples, handledBefore, rejected, problems } = handled;
   const isDone = execute && !signal.aborted;
-  if (json) print(JSON.stringify({ group, ...handled, examples: examples.map(jobJson), isDone }));
+  const result = { jobs: handled.jobs, examples: examples.map(jobJson), handledBefore, rejected, problems };
+  if (json) print(JSON.stringify({ group, ...result, isDone }));
   else if (signal.aborted) print(`Stopped after ${counted(handled.jobs, 'job')}. Another run does the rest.`);
   else print(summaryOf(task, handled, execute));
   if (rejected > 0) printProblem([`${counted(rejected, 'job')} cannot be ${how}:`, ...problems].join('\n  '));

@@ -34,6 +34,8 @@ export interface Search {
   readonly selection: Selection;
   /** The letter to start at. */
   readonly from?: Place | undefined;
+  /** The offset to stop at, for each partition. By default, it is where the partition ends at the start. */
+  readonly ends?: readonly number[] | undefined;
   /** How many records before the first letter are read, to recognize its duplicates. */
   readonly lookBack: number;
   readonly signal: AbortSignal;
@@ -67,9 +69,10 @@ export async function* findDeadJobs(
   client: KafkaClient,
   jobGroup: JobGroup,
   partitions: readonly TopicPartition[],
-  { selection, from, lookBack, signal }: Search,
+  search: Search,
 ): AsyncGenerator<Found> {
-  const ends = await requireOffsets(client, partitions, 'latest');
+  const { selection, from, lookBack, signal } = search;
+  const ends = search.ends ?? (await requireOffsets(client, partitions, 'latest'));
   const committed = await committedOffsets(client, resendGroupOf(jobGroup.group));
   const finder = new Finder(client, jobGroup, selection);
   for (const [at, each] of partitions.entries()) {

@@ -3,11 +3,13 @@ import type { MarkOutcome, MarkRejection } from '../../../kafka-protocol/jobs-ap
 import { counted } from '../../../std/counted.ts';
 import { messageOf } from '../../../std/message-of.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
+import type { TopicPartition } from '../../topic-partition.ts';
 import { LOOK_BACK } from '../dead-letters/read-letters.ts';
 import type { JobGroup } from './ask-jobs.ts';
 import { findDeadJobs, letterPartitionsOf, type Selection } from './dead-jobs.ts';
 import { forgetOldMarks } from './forget-marks.ts';
 import { type Job, placeName } from './job.ts';
+import { type LetterEnds, letterEnds } from './letter-ends.ts';
 import { markLetters } from './mark-letters.ts';
 
 const EXAMPLES_MAX = 10;
@@ -27,6 +29,8 @@ export interface HandleRequest {
   readonly how: 'retried' | 'discarded';
   readonly selection: Selection;
   readonly isDryRun: boolean;
+  /** The `ends` of a dry run. Jobs that have died since then are left out. */
+  readonly until?: LetterEnds | undefined;
   /** When it aborts, the call returns what it has done so far. */
   readonly signal: AbortSignal;
 }
@@ -41,6 +45,8 @@ export interface Handled {
   /** The number of jobs that were not handled. `problems` explains the first few. */
   rejected: number;
   readonly problems: string[];
+  /** How far it has searched the dead-letter topic. */
+  readonly ends: LetterEnds;
 }
 
 /** Jobs were handled before the failure. */
@@ -51,9 +57,13 @@ export async function handleDeadJobs(
   jobGroup: JobGroup,
   request: HandleRequest,
 ): Promise<Handled> {
-  const handled: Handled = { jobs: 0, examples: [], handledBefore: 0, rejected: 0, problems: [] };
+  const { group } = jobGroup;
+  const partitions = await letterPartitionsOf(client, group);
+  if (partitions === undefined) throw new Error(`Group ${group} has no dead-letter topic, so it keeps no dead jobs`);
+  const ends = await letterEnds(client, partitions, request.until);
+  const handled: Handled = { jobs: 0, examples: [], handledBefore: 0, rejected: 0, problems: [], ends };
   try {
-    await handleAll(client, jobGroup, request, handled);
+    await handleAll(client, jobGroup, partitions, request, handled);
     return handled;
   } catch (error) {
     if (request.isDryRun || handled.jobs === 0) throw error;
@@ -65,18 +75,18 @@ export async function handleDeadJobs(
 async function handleAll(
   client: KafkaClient,
   jobGroup: JobGroup,
+  partitions: readonly TopicPartition[],
   { how, selection, isDryRun, signal }: HandleRequest,
   handled: Handled,
 ): Promise<void> {
   const { group } = jobGroup;
-  const partitions = await letterPartitionsOf(client, group);
-  if (partitions === undefined) throw new Error(`Group ${group} has no dead-letter topic, so it keeps no dead jobs`);
   const missing = new Set(selection.jobs?.map(placeName));
   const reject = (name: string, problem: string): void => {
     if (handled.rejected++ < PROBLEMS_MAX) handled.problems.push(`${name} ${problem}`);
   };
   if (!isDryRun) await forgetOldMarks(client, jobGroup, partitions);
-  for await (const found of findDeadJobs(client, jobGroup, partitions, { selection, lookBack: LOOK_BACK, signal })) {
+  const search = { selection, ends: handled.ends.offsets, lookBack: LOOK_BACK, signal };
+  for await (const found of findDeadJobs(client, jobGroup, partitions, search)) {
     const letters = found.dead.map(({ letter }) => letter);
     const outcomes = await markLetters(client, group, letters, { how, isDryRun });
     for (const { job, letter } of found.dead) {
