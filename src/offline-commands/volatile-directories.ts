@@ -4,11 +4,17 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerDirectories } from '../server/node/broker-directories.ts';
 import { isLoopback } from '../std/is-loopback.ts';
 
+const REMOTE = 'so it may be lost if the other side fails, even after an fsync';
 /** By Linux's number for the type of a file system. */
 const VOLATILE: ReadonlyMap<number, string> = new Map([
   [0x0102_1994, 'tmpfs, so it is lost when the machine restarts'],
   [0x8584_58f6, 'ramfs, so it is lost when the machine restarts'],
   [0x794c_7630, "a container's own layer (overlayfs), so it is lost with the container"],
+  [0x6969, `NFS, ${REMOTE}`],
+  [0xff53_4d42, `SMB, ${REMOTE}`],
+  [0xfe53_4d42, `SMB, ${REMOTE}`],
+  [0x0102_1997, `9p, ${REMOTE}`],
+  [0x6573_5546, `FUSE or virtiofs, ${REMOTE}`],
 ]);
 
 /** A sentence for each of the broker's directories that is not on a durable volume. */

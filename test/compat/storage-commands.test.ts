@@ -190,6 +190,7 @@ test('volatile storage is reported, except for a broker on loopback that keeps n
     ).join();
   expect([found(0, 0), found(overlay, overlay)]).toEqual(['', '']);
   expect(found(0, tmpfs)).toContain(`${at('wal')} is on tmpfs`);
+  expect(found(0, 0x6969)).toContain(`${at('wal')} is on NFS`);
   configure('listeners=PLAINTEXT://broker.example.org:9092');
   expect(found(overlay, 0)).toContain(`${at('data')} is on a container's own layer`);
 });

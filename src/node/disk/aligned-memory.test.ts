@@ -17,6 +17,10 @@ describe('AlignedMemory', () => {
     expect(memory.isAligned(new Uint8Array(4 * KB))).toBe(false);
   });
 
+  it('names the limit that an allocation may have met', () => {
+    expect(() => new AlignedMemory().allocate(2 ** 33)).toThrow('ulimit -v');
+  });
+
   it('gives each large buffer its own memory', () => {
     const memory = new AlignedMemory();
     const buffers = [256 * KB, 256 * KB, 4 * KB, 4 * KB].map((length) => memory.allocate(length).buffer);

@@ -59,8 +59,15 @@ export class AlignedMemory {
 
   #newArena(length: number): ArrayBuffer {
     const pages = Math.ceil(length / WASM_PAGE_BYTES);
-    const { buffer } = new WebAssembly.Memory({ initial: pages, maximum: pages });
-    this.#arenas.add(buffer);
-    return buffer;
+    try {
+      const { buffer } = new WebAssembly.Memory({ initial: pages, maximum: pages });
+      this.#arenas.add(buffer);
+      return buffer;
+    } catch (error) {
+      throw new Error(
+        'A buffer for the WAL cannot be allocated. Each reserves about 10 GB of address space, which takes no memory. Remove any limit on that: ulimit -v unlimited, or LimitAS=infinity in systemd',
+        { cause: error },
+      );
+    }
   }
 }

@@ -4,11 +4,12 @@
  * Brokers up to 0.1 use only a socket: on Linux an abstract name built from the directory's device and inode, elsewhere
  * a file. It is acquired too, so that old and new versions exclude each other. Those brokers never ran on Windows.
  */
-import { closeSync, mkdirSync, statSync, unlinkSync } from 'node:fs';
+import { closeSync, statSync, unlinkSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { type DirectoryProperty, directoryText } from './data-directory.ts';
 import { tryLockFile } from './file-lock.ts';
+import { makeDurableDirectory } from './make-directory.ts';
 
 /** A data directory that contains this file still counts as empty. */
 const LOCK_FILE = 'broker.lock';
@@ -42,7 +43,7 @@ export class DirectoryLock {
     property: DirectoryProperty = 'log.dirs',
   ): Promise<DirectoryLock> {
     const subject = directoryText(path, property);
-    mkdirSync(path, { recursive: true });
+    await makeDurableDirectory(path);
     const lock = tryLockFile(join(path, LOCK_FILE), { platform });
     if (lock.kind === 'held') throw new DirectoryLockedError(subject, lock.holder);
     const fd = lock.kind === 'locked' ? lock.fd : undefined;

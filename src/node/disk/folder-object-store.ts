@@ -24,7 +24,7 @@ import {
 import { nodeRandom } from '../node-random.ts';
 import { nodeClock, nodeTimers } from '../node-time.ts';
 import { retryWhileHeld } from './retry-while-held.ts';
-import { syncDirectory } from './sync-directory.ts';
+import { syncFolders } from './sync-directory.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
 /** The directory for temporary files. */
@@ -323,21 +323,6 @@ async function linkOnce(temporary: string, path: string): Promise<'created' | 'e
     if (holder?.isDirectory()) throw error;
     // On NFS, a retransmitted link can fail with EEXIST although the first attempt succeeded.
     return (await stat(temporary)).nlink > 1 ? 'created' : 'exists';
-  }
-}
-
-/** Fsyncs each directory from `folder` up to `top`. */
-async function syncFolders(folder: string, top: string): Promise<void> {
-  for (let at = folder; ; at = dirname(at)) {
-    await syncDirectory(async (flags) => {
-      const handle = await open(at, flags).catch(unless('ENOENT'));
-      try {
-        await handle?.sync();
-      } finally {
-        await handle?.close();
-      }
-    });
-    if (at === top || at === dirname(at)) return;
   }
 }
 

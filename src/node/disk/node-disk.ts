@@ -3,7 +3,6 @@
  * never queues after a cold read or a checkpoint.
  */
 import * as fs from 'node:fs';
-import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../std/assert.ts';
@@ -11,6 +10,7 @@ import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std
 import { AlignedMemory } from './aligned-memory.ts';
 import { blockBytesOf } from './block-size.ts';
 import { GradualRelease } from './gradual-release.ts';
+import { makeDurableDirectory } from './make-directory.ts';
 import type { Operation } from './node-file.ts';
 import { NodeFile } from './node-file.ts';
 import { OpenDescriptors } from './open-descriptors.ts';
@@ -53,7 +53,7 @@ export class NodeDisk implements Disk {
 
   /** Creates `directory` if needed. New files and directories are accessible only to their owner. */
   static async open(directory: string): Promise<NodeDisk> {
-    await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
+    await makeDurableDirectory(directory, PRIVATE_DIRECTORY);
     return new NodeDisk(directory);
   }
 

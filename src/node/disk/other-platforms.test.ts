@@ -54,6 +54,7 @@ it('only Windows may be unable to fsync a directory, and an I/O error is never i
   await syncDirectory(unsupported, 'win32');
   await expect(syncDirectory(unsupported, 'linux')).rejects.toThrow('EPERM');
   expect(unsupported.mock.calls).toEqual([[constants.O_RDWR], [constants.O_RDONLY]]);
+  await expect(syncDirectory(() => Promise.reject(failure('EINVAL')), 'linux')).rejects.toThrow('Use a local disk');
   await expect(syncDirectory(() => Promise.reject(failure('EIO')), 'win32')).rejects.toThrow('EIO');
 });
 
