@@ -11,10 +11,12 @@ import { print } from '../terminal.ts';
 import { viewBrokers } from './broker-views.ts';
 import { localRestartCommand, restartBroker } from './restart-command.ts';
 import { upgradeBrokers } from './rolling-upgrade.ts';
+import { checkProperties } from './upgrade-check.ts';
 
 interface UpgradeOptions extends ConnectionOptions {
   readonly restartCommand?: string;
   readonly all: boolean;
+  readonly check: boolean;
   readonly raise: boolean;
   readonly wait: number;
 }
@@ -32,6 +34,7 @@ export function addUpgradeCommand(program: Command): void {
       'shell command that restarts a broker, with {host} and {id} placeholders; not needed for a local cluster',
     )
     .option('--all', 'restart all brokers, and accept any version afterwards', false)
+    .option('--no-check', 'restart brokers even if this version may reject their properties')
     .option('--raise', 'raise the feature level afterwards, which prevents a rollback', false)
     .option('--wait <SECONDS>', 'how long to wait for each broker to become ready', positiveNumber, 300)
     .action(upgrade);
@@ -51,6 +54,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
   // Bootstrap from all brokers, since any of them may be restarting.
   const everywhere = { ...options, bootstrapServer: brokers, timeout: Math.min(options.timeout, POLL_TIMEOUT_S) };
   await withClient(everywhere, async (client) => {
+    if (options.check) await checkProperties(client);
     const restarted = await upgradeBrokers({
       version: options.all ? undefined : VERSION,
       commit: COMMIT,

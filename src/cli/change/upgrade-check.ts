@@ -1,0 +1,50 @@
+/** Finds the brokers of 0.5.0 whose properties this version may reject, before an upgrade takes one of them down. */
+import { type Config, describeConfigs } from '../../client/configs.ts';
+import type { KafkaClient } from '../../client/kafka-client.ts';
+import { visitBrokers } from '../../client/operations/visit-brokers.ts';
+import { LEVEL } from '../../std/feature-level.ts';
+import { messageOf } from '../../std/message-of.ts';
+
+const STEPS = [
+  'No broker was restarted. Do one of these:',
+  '- Turn on TLS between the brokers first, in three rolling restarts of their present version: raft.tls.mode=accept, then dial, then required (docs/security.md). flotilla upgrade --all --no-check does such a restart.',
+  '- If only brokers can reach that port, set raft.network.trusted=true on each, and pass --no-check.',
+  '- If flotilla check FILE of this version accepts the properties of each, pass --no-check.',
+];
+
+/** Throws for such a broker. One that does not respond is left out, because its restart takes nothing down. */
+export async function checkProperties(client: KafkaClient): Promise<void> {
+  const visits = await visitBrokers(client, (await client.metadata([])).brokers);
+  for (const { id, highestLevel } of visits) {
+    if (highestLevel === undefined || highestLevel >= LEVEL.keptJobs) continue;
+    const configs = await describeConfigs(client, { kind: 'broker', name: `${id}` }).catch((error: unknown) => {
+      const remedy = 'Run flotilla check FILE of this version for each broker, and pass --no-check';
+      throw new Error(`The properties of broker ${id} cannot be checked. ${messageOf(error)}. ${remedy}`);
+    });
+    if (!mayReplicateInClear(configs)) continue;
+    const problem = `Broker ${id} has secured listeners, but replicates records in clear over Kafka's controller listener. This version may refuse to start with that.`;
+    throw new Error([problem, ...STEPS].join('\n'));
+  }
+}
+
+/**
+ * 0.5.0 sets raft.network.trusted for a PLAINTEXT controller listener, and shows it as if the user had. It does not show
+ * the inter-broker listener either. The controller listener's only trace is its entry in the map of protocols.
+ */
+export function mayReplicateInClear(configs: readonly Pick<Config, 'name' | 'value' | 'source'>[]): boolean {
+  const written = (name: string): string =>
+    configs.find((config) => config.name === name && config.source === 'file')?.value?.trim() ?? '';
+  const entries = (name: string): string[][] =>
+    written(name)
+      .toUpperCase()
+      .split(',')
+      .map((entry) => entry.trim().split(':'));
+  if (written('raft.network.trusted') !== 'true' || written('raft.tls.mode') === 'required') return false;
+  if (/^\d+@(localhost|127\.0\.0\.1|\[::1\]):\d+$/.test(written('controller.quorum.voters'))) return false;
+  const protocols = new Map(entries('listener.security.protocol.map').map(([name, protocol]) => [name, protocol]));
+  const listeners = entries('listeners').map(([name]) => name);
+  const hasController = [...protocols].some(
+    ([name, protocol]) => protocol === 'PLAINTEXT' && !listeners.includes(name),
+  );
+  return hasController && listeners.some((name) => (protocols.get(name) ?? name) !== 'PLAINTEXT');
+}
