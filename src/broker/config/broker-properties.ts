@@ -295,12 +295,6 @@ export const BROKER_PROPERTIES = {
     documentation:
       'Maximum number of partitions in a DescribeTopicPartitions response. Clients ask again for the rest.',
   }),
-  'connections.max.idle.ms': long({
-    default: 600_000,
-    min: 1000,
-    documentation:
-      'Time without a request after which a connection is closed. Connections on which kafkajs has asked for metadata stay open, up to half of max.connections.',
-  }),
   ...CONNECTION_PROPERTIES,
   ...FETCH_PROPERTIES,
   'queued.max.request.bytes': {

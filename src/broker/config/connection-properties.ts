@@ -1,9 +1,21 @@
-import { boolean, CONFIG_TYPE, int, perListener, text } from './config-definition.ts';
+import { boolean, CONFIG_TYPE, int, long, perListener, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 const NO_LIMIT = 2 ** 31 - 1;
 
+const IDLE_MS = long({
+  default: 600_000,
+  min: 1000,
+  documentation:
+    'Time without a request after which a connection is closed. Connections on which kafkajs has asked for metadata stay open, up to half of max.connections.',
+});
+
 export const CONNECTION_PROPERTIES = {
+  'connections.max.idle.ms': {
+    ...IDLE_MS,
+    allowed: `-1 for never, or ${IDLE_MS.allowed}`,
+    parse: (value: string): number => (value.trim() === '-1' ? Number.MAX_SAFE_INTEGER : IDLE_MS.parse(value)),
+  },
   ...perListener({
     'max.connections': int({
       default: 10_000,

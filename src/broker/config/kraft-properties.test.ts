@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { RAFT_LISTENER } from './listener.ts';
 import { tlsSettingsOf } from './listener-tls.ts';
 import { parseBrokerConfig } from './parse-broker-config.ts';
@@ -55,6 +55,46 @@ test('an SSL controller listener requires mutual TLS, with its own keys', () => 
   const { config } = parse({ ...WITH_TLS, 'listener.name.controller.ssl.keystore.location': '/own.pem' });
   expect(config).toMatchObject({ 'raft.tls.mode': 'required', 'raft.network.trusted': false });
   expect(tlsSettingsOf(config, RAFT_LISTENER).keyStore).toMatchObject({ path: '/own.pem' });
+});
+
+describe('with a PLAINTEXT controller listener', () => {
+  const secured = {
+    ...WITH_TLS,
+    listeners: 'CLIENT://:9092,INNER://b:9094,CONTROLLER://:9093',
+    'listener.security.protocol.map': 'CLIENT:SSL,INNER:PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'inter.broker.listener.name': 'CLIENT',
+  };
+
+  test.each([
+    {},
+    { 'raft.tls.mode': 'dial' },
+    { 'inter.broker.listener.name': undefined },
+    { 'inter.broker.listener.name': undefined, 'security.inter.broker.protocol': 'SASL_PLAINTEXT' },
+    { 'controller.quorum.voters': '2@b:9093' },
+  ])('records get no less protection than on Kafka (%j)', (changes) => {
+    expect(() => parse({ ...secured, ...changes })).toThrow(/replicate all records over it.*on 0\.5\.0/);
+  });
+
+  test.each([
+    [{ 'inter.broker.listener.name': 'INNER' }, 'off'],
+    [{ 'raft.network.trusted': 'true' }, 'off'],
+    [{ 'raft.tls.mode': 'required' }, 'required'],
+  ])('%j starts', (changes, mode) => {
+    expect(parse({ ...secured, ...changes }).config['raft.tls.mode']).toBe(mode);
+  });
+
+  test('a sole voter at localhost listens only there', () => {
+    const { config } = parse({ ...secured, 'controller.quorum.voters': '2@localhost:9093' });
+    expect(config).toMatchObject({ 'raft.listener': { host: 'localhost', port: 9093 }, 'raft.network.trusted': false });
+  });
+});
+
+test('a file may give a config provider another name, but leave no placeholder in a secret', () => {
+  const token = { 'http.token': `\${vars:TOKEN}` };
+  const declared = { ...token, 'config.providers': 'vars', 'config.providers.vars.class': 'a.EnvVarConfigProvider' };
+  const literal = `0123456789\${abcdef}`;
+  expect(parse(declared, { TOKEN: literal }).config['http.token']!.reveal()).toBe(literal);
+  expect(() => parse(token)).toThrow('Property http.token is not allowed: It has a placeholder');
 });
 
 test("Kafka's own server.properties, with its dynamic quorum of one, is accepted", () => {

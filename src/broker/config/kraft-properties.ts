@@ -83,15 +83,18 @@ class KraftProperties {
       );
     }
     const advertised = this.#parsed('advertised.listeners', parseListeners) ?? [];
-    const warnings = [...this.#protect(controller, listeners), ...this.#dropIdleSuperUsers()];
+    this.#keepProtocol(controller.name, listeners);
+    const warnings = this.#dropIdleSuperUsers();
     this.#keepForClients('listeners', listeners, names);
     this.#keepForClients('advertised.listeners', advertised, names);
     if (!this.#values.has('listeners')) {
       throw new BrokerConfigError(`Property listeners has only controller listeners. Allowed: ${COMBINED_MODE}`);
     }
-    this.#findVoters(controller);
-    const address = this.ownVoter() ?? advertised.find(({ name }) => name === controller.name);
+    const advertisedController = advertised.find(({ name }) => name === controller.name);
+    this.#findVoters(controller, advertisedController);
+    const address = this.ownVoter() ?? advertisedController;
     this.#values.set('raft.listener', formatEndpoint(controller));
+    warnings.push(...this.#protectRecords(controller, listeners));
     if (address !== undefined) this.#setDefault('raft.advertised.listener', formatEndpoint(address));
     warnings.push(...this.#limitVoters());
     this.#moveListenerProperties(controller.name, names);
@@ -133,14 +136,12 @@ class KraftProperties {
     ];
   }
 
-  /** Gives the Raft listener at least the protection of the controller listener. Returns warnings. */
-  #protect(controller: NamedEndpoint, listeners: readonly NamedEndpoint[]): string[] {
-    const { name } = controller;
+  /** Gives the Raft listener at least the protection of the controller listener. */
+  #keepProtocol(name: string, listeners: readonly NamedEndpoint[]): void {
     const protocols = this.#parsed(PROTOCOLS, parseProtocolMap);
-    const protocolOf = (listener: string): string => protocols?.get(listener) ?? listener;
     // Kafka assumes PLAINTEXT only if there is no map, and no listener is secured.
     const isAssumed = protocols === undefined && !listeners.some((listener) => /^(SSL$|SASL_)/.test(listener.name));
-    const protocol = isAssumed ? 'PLAINTEXT' : protocolOf(name);
+    const protocol = isAssumed ? 'PLAINTEXT' : this.#protocolOf(name);
     if (protocol === 'SSL') this.#requireTls(name);
     else if (protocol !== 'PLAINTEXT') {
       const why = protocol.startsWith('SASL_')
@@ -149,12 +150,44 @@ class KraftProperties {
       const allowed = `${name}:SSL for mutual TLS, or ${name}:PLAINTEXT on a network that only brokers can reach`;
       throw refusal(PROTOCOLS, this.#text(PROTOCOLS) ?? '', why, allowed);
     }
+  }
+
+  /**
+   * The Raft listener also carries the records, so it needs the protection of Kafka's inter-broker listener. TLS is never
+   * turned on for that, because it would cut the broker off from its peers. Returns warnings.
+   */
+  #protectRecords(controller: NamedEndpoint, listeners: readonly NamedEndpoint[]): string[] {
+    const { name, host, port } = controller;
     const isDecided = this.#values.has('raft.network.trusted') || this.#text('raft.tls.mode') === 'required';
-    if (isDecided || isLoopback(controller.host)) return [];
+    if (isDecided || isLoopback(host)) return [];
+    const own = this.ownVoter();
+    if (own !== undefined && isLoopback(own.host) && this.voters().length === 1) {
+      this.#values.set('raft.listener', formatEndpoint({ host: own.host, port }));
+      return [];
+    }
+    const secured = this.#interBrokerListeners(listeners).find((each) => this.#protocolOf(each) !== 'PLAINTEXT');
+    if (secured !== undefined) {
+      throw new BrokerConfigError(
+        `The controller listener ${name} is PLAINTEXT, but brokers replicate all records over it, and not over ${secured} (${this.#protocolOf(secured)}). A cluster that already runs needs three rolling restarts first, on 0.5.0 or with raft.network.trusted=true: raft.tls.mode=accept, then dial, then required (docs/security.md). Allowed: ${name}:SSL in ${PROTOCOLS} for a new cluster; raft.tls.mode=required after those restarts; or raft.network.trusted=true if only brokers can reach port ${port}`,
+      );
+    }
     this.#values.set('raft.network.trusted', 'true');
     return [
-      `The controller listener ${name} on port ${controller.port} is PLAINTEXT. Brokers also replicate all records over it, whatever inter.broker.listener.name says, so anyone who can reach it can read and change all data. Use ${name}:SSL, or set raft.network.trusted=true if this is intended`,
+      `The controller listener ${name} on port ${port} is PLAINTEXT, so anyone who can reach it can read and change all data. Use ${name}:SSL, or set raft.network.trusted=true if this is intended`,
     ];
+  }
+
+  /** Kafka's inter-broker listener. If the file has none, it may have been any of them. */
+  #interBrokerListeners(listeners: readonly NamedEndpoint[]): string[] {
+    const named = this.#text('inter.broker.listener.name') || this.#text('security.inter.broker.protocol');
+    if (named) return [named.toUpperCase()];
+    const controllers = wordsOf(this.#text(CONTROLLER_NAMES)?.toUpperCase());
+    const names = listeners.map(({ name }) => name).filter((name) => !controllers.includes(name));
+    return names.includes('PLAINTEXT') ? ['PLAINTEXT'] : names;
+  }
+
+  #protocolOf(listener: string): string {
+    return this.#parsed(PROTOCOLS, parseProtocolMap)?.get(listener) ?? listener;
   }
 
   #requireTls(listener: string): void {
@@ -181,11 +214,12 @@ class KraftProperties {
   }
 
   /** A dynamic quorum names no node ids. So it is translated only if this node is evidently its only voter. */
-  #findVoters(controller: Endpoint): void {
+  #findVoters(controller: Endpoint, advertised: Endpoint | undefined): void {
     const servers = this.#text(BOOTSTRAP_SERVERS);
     if (this.#values.has(VOTERS) || servers === undefined) return;
     const [server, ...others] = wordsOf(servers).map((each) => this.#parse(BOOTSTRAP_SERVERS, each, parseEndpoint));
-    const isOwnHost = (host: string): boolean => isLoopback(host) || (host === controller.host && !isWildcard(host));
+    const isOwnHost = (host: string): boolean =>
+      isLoopback(host) || ([controller.host, advertised?.host].includes(host) && !isWildcard(host));
     if (server?.port !== controller.port || !isOwnHost(server.host) || others.length > 0) {
       const allowed = `${VOTERS} instead, with id@host:port for each node's controller listener`;
       throw refusal(BOOTSTRAP_SERVERS, servers, 'The nodes need the ids of all voters to form a cluster', allowed);

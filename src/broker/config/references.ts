@@ -34,6 +34,11 @@ export function resolveReferences(text: string, values: ReferencedValues): strin
   });
 }
 
+/** Whether the text has a `${…}` that is no reference. What a reference resolves to is always literal. */
+export function hasPlaceholder(text: string): boolean {
+  return /\$\{[^}]*\}/.test(text.replace(REFERENCE, ''));
+}
+
 /** If the whole value is one `directory` reference, returns the file's path so that it can be reloaded. */
 export function referencedFile(text: string | undefined): string | undefined {
   const match = /^\s*\$\{directory:([^}]*):([^}:]*)\}\s*$/.exec(text ?? '');

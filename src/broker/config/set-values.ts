@@ -5,7 +5,8 @@ import { BrokerConfigError, definitionOf, readProperty, refusal, shown } from '.
 import { closestName } from './closest-name.ts';
 import { isKafkaFile, type Resolve, translateKraft } from './kraft-properties.ts';
 import { decodeProperties, type PropertyLines, readProperties } from './properties-text.ts';
-import { REFERENCE_FORMS, type ReferencedValues, resolveReferences } from './references.ts';
+import { withoutAliases } from './provider-aliases.ts';
+import { hasPlaceholder, REFERENCE_FORMS, type ReferencedValues, resolveReferences } from './references.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { asksForProtection, protects, refuseUnknown, unknownProperty } from './unserved-properties.ts';
 import { valueWarnings } from './value-warnings.ts';
@@ -25,9 +26,10 @@ export type PropertySource = string | Uint8Array | ReadonlyMap<string, string>;
 
 /** Throws {@link BrokerConfigError}. */
 export function readSetValues(file: PropertySource, elsewhere: ReferencedValues | undefined): SetValues {
-  const { values: given, written, ambiguous, strayLines } = readLines(file);
+  const { values: lines, written, ambiguous, strayLines } = readLines(file);
+  const given = withoutAliases(lines);
   const warnings = Array.from(ambiguous, (name) => {
-    const value = shown(name, ': ', given.get(name)!);
+    const value = shown(name, ': ', lines.get(name)!);
     return `Property ${name} is set more than once; using the last value${value}`;
   });
   if (strayLines.length > 0) {
@@ -131,6 +133,10 @@ export function textOf(name: string, value: string, elsewhere: ReferencedValues 
       'It contains bytes that are not valid UTF-8',
       'a file saved as UTF-8, or escapes like \\u00fc',
     );
+  }
+  if (definitionOf(name)?.isSecret && hasPlaceholder(value)) {
+    const why = `It has a placeholder \${…} that nothing resolves, and whose text would become the secret`;
+    throw refusal(name, value, why, `${REFERENCE_FORMS}, also for a secret that really has such text`);
   }
   if (elsewhere === undefined) return value;
   return readProperty(name, value, REFERENCE_FORMS, () => resolveReferences(value, elsewhere));

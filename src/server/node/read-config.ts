@@ -1,11 +1,12 @@
 /** Reads a broker's configuration from a properties file, or from its container. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../../broker/config/broker-property.ts';
 import type { ContainerFacts } from '../../broker/config/container/container-facts.ts';
 import { containerProperties, variablesBesideFile } from '../../broker/config/container/container-properties.ts';
+import { parseMounts } from '../../broker/config/container/mounts.ts';
 import { parseBrokerConfig } from '../../broker/config/parse-broker-config.ts';
 import type { ReferencedValues } from '../../broker/config/references.ts';
 import { messageOf } from '../../std/message-of.ts';
@@ -23,7 +24,7 @@ export interface ReadConfig {
 /** Throws a {@link BrokerConfigError}. `index` chooses among the brokers of a host. */
 export function readConfig(source: string, index?: number): ReadConfig {
   if (!isContainer(source)) return parseBrokerConfig(readFile(source), ELSEWHERE, index);
-  const facts: ContainerFacts = { ...ELSEWHERE, hostname: hostname(), mountPoints: mountPoints(), exists: existsSync };
+  const facts = containerFacts();
   const file = propertiesFileOf(source);
   if (file === undefined) return readVariables(facts, index);
   const bytes = readFile(file);
@@ -66,8 +67,16 @@ function readFile(path: string): Buffer {
   }
 }
 
-function mountPoints(): Set<string> {
+function containerFacts(): ContainerFacts {
   const table = '/proc/self/mountinfo';
-  const lines = existsSync(table) ? readFileSync(table, 'utf8').split('\n') : [];
-  return new Set(lines.flatMap((line) => line.split(' ')[4] ?? []));
+  const mounts = existsSync(table) ? parseMounts(readFileSync(table, 'utf8')) : [];
+  return { ...ELSEWHERE, hostname: hostname(), mounts, exists: existsSync, isEmptyDirectory };
+}
+
+function isEmptyDirectory(path: string): boolean {
+  try {
+    return readdirSync(path).every((name) => name === 'lost+found');
+  } catch {
+    return false;
+  }
 }

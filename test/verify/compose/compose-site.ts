@@ -124,7 +124,7 @@ export class ComposeSite {
     run(`chmod 1777 ${own}/tmp; touch ${own}/opt/bin/node`);
     for (const [, target, link] of IMAGE.matchAll(/ln -s (\S+) (\S+)/g))
       run(`ln -s ${target} ${own}/opt/bin/${basename(link!)}`);
-    const folders = /install -d .* 770 (.*)$/m.exec(IMAGE)![1]!.replaceAll('/var', `${own}/var`);
+    const folders = /install -d .* 770 (.*)$/m.exec(IMAGE)![1]!.replaceAll(/(?<=^| )\//g, `${own}/`);
     run(`install -d -o ${USER} -g 0 -m 770 ${folders}`);
     const hosts = Object.entries(this.#services).map(
       ([service, { hostname = '', container_name = '' }]) =>

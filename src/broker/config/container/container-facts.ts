@@ -1,11 +1,13 @@
 import { BrokerConfigError } from '../broker-property.ts';
 import type { ReferencedValues } from '../references.ts';
+import type { Mount } from './mounts.ts';
 
 /** What a broker can see of its container. */
 export interface ContainerFacts extends ReferencedValues {
   readonly hostname: string;
-  readonly mountPoints: ReadonlySet<string>;
+  readonly mounts: readonly Mount[];
   exists(path: string): boolean;
+  isEmptyDirectory(path: string): boolean;
 }
 
 /** Reads a file that `variable` names. */

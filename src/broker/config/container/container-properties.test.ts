@@ -4,6 +4,7 @@ import { BROKER_PROPERTIES } from '../broker-properties.ts';
 import { listenerProperty } from '../listener-properties.ts';
 import { parseBrokerConfig } from '../parse-broker-config.ts';
 import { containerProperties, variablesBesideFile } from './container-properties.ts';
+import { parseMounts } from './mounts.ts';
 import { propertiesOfVariables, variableOf } from './variables.ts';
 
 const NODE = {
@@ -17,6 +18,7 @@ const NODE = {
 const secured = (protocol: string) => ({
   ...NODE,
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: `CLIENT:${protocol},CONTROLLER:PLAINTEXT`,
+  KAFKA_RAFT_NETWORK_TRUSTED: 'true',
 });
 const TLS = { ...secured('SSL'), KAFKA_SSL_KEYSTORE_FILENAME: 'broker.jks' };
 const SASL = { ...secured('SASL_PLAINTEXT'), KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' };
@@ -25,6 +27,14 @@ const WITH_HOST = {
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'SSL_HOST:PLAINTEXT,CONTROLLER:PLAINTEXT',
 };
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+
+const ANONYMOUS = `/var/lib/docker/volumes/${'0f'.repeat(32)}/_data /var/lib/flotilla`;
+
+/** A path stands for a named volume. */
+function mountLine(mount: string): string {
+  const place = mount.includes(' ') ? mount : `/var/lib/docker/volumes/named/_data ${mount}`;
+  return `2 1 8:1 ${place} rw,relatime master:1 - ext4 /dev/sda1 rw`;
+}
 
 function factsOf(
   environment: Record<string, string | undefined>,
@@ -38,7 +48,8 @@ function factsOf(
   return {
     environment,
     hostname: 'box',
-    mountPoints: new Set(mountPoints),
+    mounts: parseMounts(['/ /', ...mountPoints].map(mountLine).join('\n')),
+    isEmptyDirectory: (path: string) => !Object.keys(files).some((file) => file.startsWith(path)),
     exists: (path: string) => path in files,
     readFile,
   };
@@ -158,8 +169,45 @@ describe('defaults', () => {
     [['/var/lib/kafka/data'], '/var/lib/kafka/data'],
     [['/var/lib/kafka'], '/var/lib/kafka/data'],
     [['/tmp', '/tmp/kafka-logs'], '/tmp/kafka-logs'],
+    [['/bitnami'], '/bitnami/kafka/data'],
+    [['/bitnami/kafka'], '/bitnami/kafka/data'],
   ])('with volumes at %j, the data is in %s', (mountPoints, directory) => {
     expect(start(NODE, {}, ['/var/lib/flotilla', ...mountPoints]).config['log.dirs']).toBe(directory);
+  });
+
+  test('a volume wins over log.dir and the anonymous one, unless the data is there already', () => {
+    const directory = (...container: Parameters<typeof start>) => start(...container).config['log.dirs'];
+    const withLogDir = { ...NODE, KAFKA_LOG_DIR: '/logs', KAFKA_LOG_DIRS: '' };
+    expect(directory(withLogDir, {}, ['/var/lib/kafka/data'])).toBe('/var/lib/kafka/data');
+    expect(directory(withLogDir, { '/logs/meta.properties': '' }, ['/var/lib/kafka/data'])).toBe('/logs');
+    const files = { '/var/lib/flotilla/meta.properties': '' };
+    expect(directory(NODE, files, [ANONYMOUS, '/bitnami'])).toBe('/var/lib/flotilla');
+  });
+
+  test('a first start does not leave a volume unused, and its data to end with the container', () => {
+    const mounts = [ANONYMOUS, '/kafka'];
+    for (const variables of [NODE, {}])
+      expect(() => start(variables, {}, mounts)).toThrow('volume at /kafka is unused');
+    const accepted: Parameters<typeof start>[] = [
+      [{ ...NODE, KAFKA_LOG_DIRS: '/var/lib/flotilla' }, {}, mounts],
+      [{ ...NODE, KAFKA_AUDIT_LOG_FILE: '/kafka/audit.log' }, {}, mounts],
+      [NODE, { '/kafka/script.sh': '' }, mounts],
+      [NODE, { '/var/lib/flotilla/meta.properties': '' }, mounts],
+      [NODE, {}, ['/var/lib/flotilla', '/kafka']],
+      [NODE, {}, [ANONYMOUS, '/etc/kafka/secrets', '/tmp']],
+    ];
+    for (const container of accepted) expect(start(...container).config['log.dirs']).toBe('/var/lib/flotilla');
+  });
+
+  test("Kafka's idle time of -1, and a lone bootstrap controller with the container's name, are accepted", () => {
+    const { config } = start({
+      ...NODE,
+      KAFKA_CONNECTIONS_MAX_IDLE_MS: '-1',
+      KAFKA_CONTROLLER_QUORUM_VOTERS: undefined,
+      KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: 'box:9093',
+    });
+    expect(config['connections.max.idle.ms']).toBe(Number.MAX_SAFE_INTEGER);
+    expect(config['controller.quorum.voters']).toEqual([{ brokerId: 1, host: 'box', port: 9093 }]);
   });
 
   test('a broker that has lost its configuration does not start for development', () => {
@@ -188,9 +236,9 @@ describe('security', () => {
 
   test('key stores and their passwords come from /etc/kafka/secrets', () => {
     const variables = { ...TLS, KAFKA_SSL_KEYSTORE_CREDENTIALS: 'password', KAFKA_SECURITY_PROTOCOL: 'SSL' };
-    const { config } = start(variables, { '/etc/kafka/secrets/password': 'se\\cret\n' });
+    const { config } = start(variables, { '/etc/kafka/secrets/password': `se\\c\${ret}\n` });
     expect(config['ssl.keystore.location']).toBe('/etc/kafka/secrets/broker.jks');
-    expect(config['ssl.keystore.password']!.reveal()).toBe('se\\cret');
+    expect(config['ssl.keystore.password']!.reveal()).toBe(`se\\c\${ret}`);
   });
 
   test("PLAIN users come from the JAAS file, where a listener's own section wins", () => {
@@ -201,6 +249,20 @@ describe('security', () => {
     expect(usersOf(start(variables, files))).toEqual({ e: 'e' });
     const own = { ...variables, KAFKA_LISTENER_NAME_CLIENT_PLAIN_SASL_JAAS_CONFIG: `${MODULE} \\\n user_f="f";` };
     expect(usersOf(start(own, files))).toEqual({ f: 'f' });
+  });
+
+  test('a placeholder is resolved as on Kafka, and never becomes the password', () => {
+    const login = (placeholder: string) => `${MODULE} user_a="\${${placeholder}}";`;
+    const files = { '/s.properties': 'a=filed', '/jaas.conf': `KafkaServer { ${login('a.password')} };` };
+    const aliased = { ...SASL, KAFKA_LISTENER_NAME_CLIENT_PLAIN_SASL_JAAS_CONFIG: login('secrets:/s.properties:a') };
+    const provided = (name: string) => ({ ...aliased, KAFKA_CONFIG_PROVIDERS_SECRETS_CLASS: `org.apache.${name}` });
+    expect(usersOf(start(provided('FileConfigProvider'), files))).toEqual({ a: 'filed' });
+    expect(() => start(provided('VaultConfigProvider'), files)).toThrow('VaultConfigProvider is not supported');
+    expect(() => start(aliased, files)).toThrow('would become the secret');
+    const options = (more: string) => ({ ...SASL, KAFKA_OPTS: `-Djava.security.auth.login.config=/jaas.conf ${more}` });
+    expect(usersOf(start(options('-Da.password=x\\n$&'), files))).toEqual({ a: 'x\\n$&' });
+    for (const more of ['', '-Da.password="two words"'])
+      expect(() => start(options(more), files)).toThrow('would become the secret');
   });
 
   test.each([

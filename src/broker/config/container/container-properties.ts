@@ -5,9 +5,10 @@ import { BrokerConfigError, definitionOf, readProperty } from '../broker-propert
 import { isWildcard, parseEndpoint } from '../endpoint.ts';
 import { rejectPolicies, translateKraft } from '../kraft-properties.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap } from '../listener.ts';
+import { withoutAliases } from '../provider-aliases.ts';
 import { readLines, rejectUnserved, textOf } from '../set-values.ts';
 import { type ContainerFacts, readNamedFile } from './container-facts.ts';
-import { dataVolume, developmentDirectory, rejectDevelopmentData } from './data-volume.ts';
+import { dataVolume, developmentDirectory, rejectDevelopmentData, rejectUnusedVolume } from './data-volume.ts';
 import { applyJaasFile, namesJaasFile, rejectTlsOptions } from './java-options.ts';
 import { applyMountedSecrets } from './mounted-secrets.ts';
 import { describeUnused, mayMatter, rejectBitnami, rejectMisspelledListeners } from './unused-settings.ts';
@@ -26,7 +27,7 @@ const KAFKA_MODES = [
 export function containerProperties(facts: ContainerFacts): { values: Map<string, string>; warnings: string[] } {
   const mounted = facts.exists(MOUNTED_FILE) ? readNamedFile(facts, 'The container', MOUNTED_FILE) : '';
   const variables = propertiesOfVariables(facts.environment);
-  const given = new Map([...readLines(mounted).values, ...variables]);
+  const given = withoutAliases(new Map([...readLines(mounted).values, ...variables]));
   const isKafka = KAFKA_MODES.some((name) => given.has(name)) && !given.has('raft.listener');
   const isForDevelopment = !isKafka && !given.has('controller.quorum.voters');
   rejectBitnami(variables, isKafka);
@@ -38,10 +39,10 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
   const listenerNames = listeners.map(({ name }) => name);
   rejectMisspelledListeners(variables, listenerNames);
   const unusedSecrets = applySecrets(given, listenerNames, facts);
+  chooseDirectory(given, facts, isForDevelopment);
   const { values, warnings } = isKafka
     ? translateKraft(given, (name, value) => textOf(name, value, facts))
     : { values: given, warnings: [] as string[] };
-  chooseDirectory(values, facts, isForDevelopment);
   if (isForDevelopment) warnings.push(runAlone(values, ports));
   if (!values.has('http.listener')) values.set('http.listener', unusedDefault('http.listener', ports));
 
@@ -81,9 +82,13 @@ function completeListeners(values: Map<string, string>, facts: ContainerFacts, h
 }
 
 function chooseDirectory(values: Map<string, string>, facts: ContainerFacts, isForDevelopment: boolean): void {
-  const written = values.get('log.dirs') ?? values.get('log.dir') ?? dataVolume(facts);
+  // The images take an empty variable for an unset one.
+  const chosen = values.get('log.dirs') || undefined;
+  const logDir = textOf('log.dirs', values.get('log.dir') ?? '', facts) || undefined;
   values.delete('log.dir');
+  const written = chosen ?? dataVolume(facts, logDir);
   const directory = textOf('log.dirs', written, facts);
+  if (chosen === undefined) rejectUnusedVolume(directory, [...values.values()], facts);
   // An empty value is left for the property's own error.
   const isSeparate = isForDevelopment && directory !== '';
   if (!isForDevelopment) rejectDevelopmentData(directory, facts);

@@ -15,6 +15,8 @@ const JAAS_FILE = /-Djava\.security\.auth\.login\.config==?["']?(?:file:)?([^\s"
 /** These restrict algorithms, choose key stores or check for revoked certificates. */
 const SECURITY_OPTION =
   /-D(java\.security\.properties|(jdk\.tls|javax\.net\.ssl|com\.sun\.(net\.ssl|security))\.[\w.]+)/;
+/** One with quotes is left out, because the variables differ in what those mean. */
+const SYSTEM_PROPERTY = /(?<!\S)-D([^\s=]+)=([^\s"']+)(?!\S)/g;
 const SCRAM_USERS = 'KAFKA_SASL_BOOTSTRAP_CREDENTIALS creates the first SCRAM users';
 const TOKEN = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\/\/.*|\/\*[\s\S]*?\*\/|[{};=]|(?:(?!\/[/*])[^\s{};="'])+/g;
 
@@ -55,10 +57,20 @@ export function applyJaasFile(
       const module = words[0]!.split('.').at(-1);
       if (module === 'ScramLoginModule') unused.add(`${module} in ${path} (${SCRAM_USERS})`);
       else if (module !== 'PlainLoginModule') unused.add(`${module} in ${path}`);
-      else if (!values.has(name)) values.set(name, `${words.join(' ')};`);
+      else if (!values.has(name)) values.set(name, expanded(`${words.join(' ')};`, facts));
     }
   }
   return [...unused];
+}
+
+/** Java replaces `${name}` in a JAAS file with the system property. */
+function expanded(text: string, { environment }: ContainerFacts): string {
+  const options = VARIABLES.map((variable) => environment[variable] ?? '').join(' ');
+  const properties = new Map(Array.from(options.matchAll(SYSTEM_PROPERTY), ([, name, value]) => [name, value]));
+  return text.replace(
+    /\$\{([^}]*)\}/g,
+    (whole, name: string) => properties.get(name)?.replaceAll('\\', '\\\\') ?? whole,
+  );
 }
 
 /** Every section of a JAAS file, with the words of each of its login modules. */

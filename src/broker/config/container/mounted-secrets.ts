@@ -33,7 +33,8 @@ export function applyMountedSecrets(values: Map<string, string>, facts: Containe
         `${variableOf(name)} and ${variableOf(property)} give different values. Allowed: only one of the two`,
       );
     }
-    values.set(property, value);
+    // As a reference, a password may contain what looks like a placeholder.
+    values.set(property, isPassword ? `\${directory:${FOLDER}:${file}}` : path);
   }
   return unused;
 }
