@@ -25,6 +25,10 @@ export const JOBS_ACTIONS = [
   'mark',
   /** Drops the marks that only letters from before `oldestLetterMs` need. */
   'forget',
+  /** Appends the `records` of the `letters`, and marks those in the same entry. It needs feature level 18. */
+  'copy',
+  /** Takes back the marks `discarded` and `resent` of the `letters`. It needs feature level 18. */
+  'reopen',
 ] as const;
 
 export const LISTED_STATES = ['running', 'retrying', 'scheduled'] as const;
@@ -34,8 +38,8 @@ export type ListedState = (typeof LISTED_STATES)[number];
 export type LeaderJobState = ListedState | 'waiting' | 'dead' | 'finished' | 'deleted';
 
 /**
- * What can be done with a dead letter. Stored by position. `resent` is marked before the record is appended, so it
- * may not have happened yet. `copied` confirms it, for a letter that is sent by itself.
+ * What can be done with a dead letter. Stored by position. `copied` says that its record has been appended.
+ * `resent` is the mark of a client that was about to append it, and may not have.
  */
 export const HANDLINGS = ['retried', 'discarded', 'resent', 'copied'] as const;
 export type Handling = (typeof HANDLINGS)[number];
@@ -52,7 +56,12 @@ export type MarkRejection =
   /** The record at the job's offset is not the letter's. */
   | 'replaced'
   | 'tooManyWaiting'
-  | 'tooManyMarks';
+  | 'tooManyMarks'
+  /** A copy would come after the later records of its key, in an ordered group or a compacted topic. */
+  | 'mayUndo'
+  /** The topic does not take the copy. */
+  | 'keyless'
+  | 'tooLarge';
 
 /** `accepted` means that this request has marked the letter, or could. A handling is that of an earlier request. */
 export type MarkOutcome = 'accepted' | Handling | MarkRejection;
@@ -88,6 +97,18 @@ export const jobsApi = defineApi({
       { default: [] },
     ),
     oldestLetterMs: int64('0+', { default: 0 }),
+    /** One for each of the letters. */
+    records: array(
+      '0+',
+      {
+        key: bytes('0+', nullable),
+        value: bytes('0+', nullable),
+        headers: array('0+', { key: string('0+'), value: bytes('0+', nullable) }),
+      },
+      { tag: 0, default: [] },
+    ),
+    /** Appends a copy even if it may undo later records of its key. */
+    isForced: bool('0+', { tag: 1, default: false }),
   },
   response: {
     throttleTimeMs: int32('0+', { default: 0 }),
@@ -129,6 +150,7 @@ export const jobsApi = defineApi({
 export type JobsRequest = RequestOf<typeof jobsApi>;
 export type JobsResponse = DecodedResponseOf<typeof jobsApi>;
 export type NamedLetter = JobsRequest['letters'][number];
+export type CopiedRecord = JobsRequest['records'][number];
 
 /** Tells a letter's record from another one that has taken over its offset. */
 export function contentChecksum({ key, value }: Pick<LogRecord, 'key' | 'value'>): number {

@@ -120,10 +120,13 @@ test('sending dead letters again needs each permission of the manual, and a deni
     (await admin.fetchTopicOffsets(topic)).reduce((sum, { high }) => sum + Number(high), 0);
   await until(async () => (await recordsIn('dlq.jobs')) === 1);
   await worker.stop();
+  const offset = `${await recordsIn('jobs')}`;
+  await admin.deleteTopicRecords({ topic: 'jobs', partitions: [{ partition: 0, offset }] });
   const acl = [
-    { resourceType: RESOURCE.GROUP, resourceName: 'mailer', operation: OPERATION.DESCRIBE },
+    { resourceType: RESOURCE.GROUP, resourceName: 'mailer', operation: OPERATION.READ },
     { resourceType: RESOURCE.GROUP, resourceName: 'mailer', operation: OPERATION.DESCRIBE_CONFIGS },
-    { resourceType: RESOURCE.GROUP, resourceName: 'mailer.resent-dead-letters', operation: OPERATION.READ },
+    { resourceType: RESOURCE.GROUP, resourceName: 'mailer.resent-dead-letters', operation: OPERATION.DESCRIBE },
+    { resourceType: RESOURCE.TOPIC, resourceName: 'jobs', operation: OPERATION.READ },
     { resourceType: RESOURCE.TOPIC, resourceName: 'dlq.jobs', operation: OPERATION.READ },
     { resourceType: RESOURCE.TOPIC, resourceName: 'jobs', operation: OPERATION.WRITE },
   ].map((each) => ({ ...rule, ...each }));

@@ -4,16 +4,19 @@ import { execFile } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
+import { describeGroup } from '../../src/client/admin/groups.ts';
 import { sharePositions } from '../../src/client/admin/share-offsets.ts';
-import { copyOnce } from '../../src/client/operations/dead-letters/copy-letter.ts';
-import { readWhole } from '../../src/client/operations/dead-letters/read-letters.ts';
+import { appendLetters } from '../../src/client/operations/dead-letters/append-letters.ts';
+import { letterOf, readWhole } from '../../src/client/operations/dead-letters/read-letters.ts';
 import { resendDeadLetters } from '../../src/client/operations/dead-letters/resend.ts';
+import { resendLetter } from '../../src/client/operations/dead-letters/resend-letter.ts';
 import { askJobs, openJobGroup } from '../../src/client/operations/jobs/ask-jobs.ts';
 import type { Selection } from '../../src/client/operations/jobs/dead-jobs.ts';
 import { describeJob } from '../../src/client/operations/jobs/describe-job.ts';
 import { handleDeadJobs } from '../../src/client/operations/jobs/handle-dead-jobs.ts';
 import type { Place, StateWithList } from '../../src/client/operations/jobs/job.ts';
 import { listJobs } from '../../src/client/operations/jobs/list-jobs.ts';
+import { markLetters } from '../../src/client/operations/jobs/mark-letters.ts';
 import { deleteRecords } from '../../src/client/topics.ts';
 import { DEAD_LETTER_HEADER } from '../../src/kafka-protocol/dead-letter-headers.ts';
 import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
@@ -37,6 +40,11 @@ async function queueWith(handler: Handler, options: Parameters<typeof clusterFor
   const group = () => openJobGroup(client, 'mailer');
   const list = async (state: StateWithList, limit = 100, from?: Place) =>
     listJobs(client, await group(), { state, limit, from, signal });
+  const letterAt = async (offset: number) => {
+    for await (const { records } of readWhole(client, { topic: DLQ, partition: 0, from: offset, to: offset + 1 }))
+      return records[0]!;
+    throw new Error(`There is no letter at ${offset}`);
+  };
   return {
     cluster,
     client,
@@ -49,6 +57,9 @@ async function queueWith(handler: Handler, options: Parameters<typeof clusterFor
     handle: async (how: 'retried' | 'discarded', selection: Selection = {}) =>
       handleDeadJobs(client, await group(), { how, selection, isDryRun: false, signal }),
     resend: () => resendDeadLetters(client, 'mailer', { isDryRun: false, signal }),
+    letterAt,
+    resendOne: async (offset: number) =>
+      resendLetter(client, { record: await letterAt(offset), fromTopic: DLQ, toTopic: 'emails', signal }),
     flotilla: (words: string) =>
       new Promise<string>((resolve) =>
         execFile(builtFile('flotilla.cjs'), [...words.split(' '), '-b', cluster.bootstrapServers], (error, out, err) =>
@@ -131,15 +142,15 @@ test('dead jobs are chosen by offset, key or reason, and neither a retry nor a r
   await Promise.all([handle('retried', { reason: '503' }), handle('retried', { reason: '503' })]);
   expect(await handle('discarded', { key: 'key 0' })).toMatchObject({ jobs: 2, handledBefore: 1 });
   expect([await dead(), await sharePositions(client, 'mailer')]).toMatchObject([[5], [{ openDead: 1 }]]);
-  expect(await resend()).toMatchObject({ records: 1, handled: 5 });
+  expect(await resend()).toMatchObject({ records: 1, copies: 0, handled: 5 });
   expect(await handle('retried')).toMatchObject({ jobs: 0, rejected: 0 });
   await finish();
   expect(server.sent.sort()).toEqual(['401 d 1', '404 f 1', '503 a 1', '503 b 1']);
-  expect(await valuesIn(cluster, 'emails')).toHaveLength(7);
+  expect(await valuesIn(cluster, 'emails')).toHaveLength(6);
   expect(await Promise.all([0, 2, 5].map(describe))).toMatchObject([
     { state: 'finished', round: 1 },
     { state: 'discarded', round: 0 },
-    { state: 'resent' },
+    { state: 'finished', round: 1 },
   ]);
 });
 
@@ -159,7 +170,7 @@ test('a run with the ends of its dry run leaves out the jobs that have died sinc
 });
 
 test('a job that dies again is a new dead job, and a letter is checked against its record', async () => {
-  const { cluster, client, queue, list, dead, handle, resend, finish } = await queueWith(outage().handler);
+  const { cluster, client, queue, worker, list, dead, handle, resend, finish } = await queueWith(outage().handler);
   await queue.add(jobs('a', 'b'));
   await finish();
   const first = { jobs: [{ ...EMAILS, offset: 1, round: 0 }] };
@@ -178,29 +189,83 @@ test('a job that dies again is a new dead job, and a letter is checked against i
     expect.stringMatching(/@1 is another record/),
   ]);
   await finish();
-  expect(await resend()).toMatchObject({ records: 3, handled: 2, duplicates: 1 });
+  await worker.stop();
+  expect(await resend()).toMatchObject({ records: 3, copies: 2, handled: 2, duplicates: 1 });
+  expect(await resend()).toMatchObject({ records: 0, skipped: 0 });
+  expect(await valuesIn(cluster, 'emails')).toEqual(['b', 'a', 'forged']);
 });
 
-test('an interrupted resend loses nothing, and a single copy is not sent again', async () => {
-  const { cluster, client, queue, worker, list, handle, resend, finish } = await queueWith(outage().handler);
-  await queue.add(jobs('a', 'b', 'c'));
+test('a single letter is resent once, also twice at a time or after a discard, and copied only if it is gone', async () => {
+  const { server, handler } = outage();
+  const { cluster, client, queue, describe, handle, resend, resendOne, finish } = await queueWith(handler);
+  await queue.add(jobs('gone', 'kept', 'other', 'discarded'));
   await finish();
+  server.isDown = false;
+  await deleteRecords(client, [{ ...EMAILS, offset: 1 }]);
+  await handle('discarded', { reason: 'discarded' });
+  await Promise.allSettled([0, 0, 1, 1, 3, 3].map(resendOne));
+  for (const offset of [0, 1, 3]) await expect(resendOne(offset)).rejects.toThrow('has been handled already');
+  expect(await sharePositions(client, 'mailer')).toMatchObject([{ openDead: 1 }]);
+  expect(await resend()).toMatchObject({ records: 1, copies: 0, handled: 3 });
+  await finish();
+  expect(server.sent.sort()).toEqual(['discarded 1', 'gone 1', 'kept 1', 'other 1']);
+  expect(await valuesIn(cluster, 'emails')).toEqual(['kept', 'other', 'discarded', 'gone']);
+  expect(await describe(0)).toMatchObject({ state: 'resent' });
+});
+
+test('the consumer group of earlier resends becomes marks, and an interrupted one is finished', async () => {
+  const { server, handler } = outage();
+  const { client, queue, list, handle, resend, letterAt, finish } = await queueWith(handler);
+  await queue.add(jobs('marked', 'unmarked'));
+  await finish();
+  const mark = async (offset: number) =>
+    markLetters(client, 'mailer', [letterOf(await letterAt(offset), 'mailer')!], { how: 'resent', isDryRun: false });
+  server.isDown = false;
+  await mark(0);
+  await appendLetters(client, 'mailer', { isDryRun: false, signal });
+  await finish();
+  server.isDown = true;
+  await queue.add(jobs('interrupted'));
+  await finish();
+  await mark(2);
+  server.isDown = false;
+  expect(await handle('retried')).toMatchObject({ jobs: 0 });
+  expect(await describeGroup(client, 'mailer.resent-dead-letters')).toMatchObject({ state: 'Dead' });
+  expect(await list('dead')).toMatchObject({ jobs: [], problems: [expect.stringContaining('1 further job')] });
+  expect(await resend()).toMatchObject({ records: 1, copies: 0, handled: 2 });
+  await finish();
+  expect(server.sent.sort()).toEqual(['interrupted 1', 'marked 1', 'unmarked 1']);
+});
+
+test('in an ordered group, only a forced retry undoes a later job of its key', async () => {
+  const { server, handler } = outage();
+  const { cluster, client, queue, worker, dead, handle, resend, flotilla, finish } = await queueWith(handler);
   await worker.stop();
-  const from = { topic: DLQ, partition: 0 };
-  const copy = async (offset: number) => {
-    for await (const { records } of readWhole(client, { ...from, from: offset, to: offset + 1 }))
-      await copyOnce(client, { record: records[0]!, from, toTopic: 'emails' }, async () => undefined);
-  };
-  await copy(0);
-  await expect(copy(0)).rejects.toThrow('has been sent again already');
-  await handle('retried', { key: 'key 1' });
-  await expect(copy(1)).rejects.toThrow('has been retried already');
-  await cluster.fail({ api: 'Produce', topic: 'emails' }, 'TOPIC_AUTHORIZATION_FAILED');
-  await expect(resend()).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
-  expect(await list('dead')).toMatchObject({ jobs: [], problems: [expect.stringContaining('groups resend mailer')] });
-  await resend();
-  await expect(copy(2)).rejects.toThrow('has been sent again already');
-  expect(await valuesIn(cluster, 'emails')).toEqual(['a', 'b', 'c', 'c']);
+  await startMailer(cluster, { orderByKey: true }, handler);
+  const add = (...values: string[]) => queue.add(values.map((value) => ({ key: value[0]!, value })));
+  await add('gone paid', 'a paid', 'b paid', 'b refunded', 'c paid', 'd paid');
+  await finish();
+  server.isDown = false;
+  await add('a refunded');
+  await queue.add({ key: 'c', value: 'c tomorrow', delayMs: 86_400_000 });
+  await finish();
+  await deleteRecords(client, [{ ...EMAILS, offset: 1 }]);
+  await queue.pause('mailer');
+  await add('d refunded');
+  const { problems } = await resend();
+  expect(problems).toEqual([expect.stringMatching(/@1 could undo/), expect.stringMatching(/@0 is gone.*could undo/)]);
+  await queue.resume('mailer');
+  await finish();
+  const ranOf = (key: string) => server.sent.filter((each) => each[0] === key).join();
+  expect([...'abcd'].map(ranOf)).toEqual([
+    'a refunded 1',
+    'b paid 1,b refunded 1',
+    'c paid 1',
+    'd paid 1,d refunded 1',
+  ]);
+  expect([(await handle('retried')).jobs, await dead()]).toEqual([0, [0, 1]]);
+  expect(await flotilla('jobs retry mailer 1 --force --execute')).toContain('Retried 1 dead job');
+  expect(await flotilla('groups resend mailer --force --execute')).toContain('1 record went to the end of emails');
 });
 
 test('retries leave room for new jobs, and a retried job that is deleted is dead again', async () => {
@@ -215,7 +280,7 @@ test('retries leave room for new jobs, and a retried job that is deleted is dead
   expect(await dead()).toEqual([0, 1, 2]);
 });
 
-test('content and changes need Read, but a resend still does not', async () => {
+test('content and changes need Read', async () => {
   const properties = {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'allow.everyone.if.no.acl.found': true,
@@ -235,7 +300,7 @@ test('content and changes need Read, but a resend still does not', async () => {
   await client.ask({ api: createAclsApi, body: { creations: [{ ...write, permissionType: 3 }] } });
   expect((await list('retrying')).jobs).toMatchObject([{ offset: 2, attempts: 1, reason: null, content: null }]);
   await expect(handle('retried')).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
-  expect(await resend()).toMatchObject({ records: 1, handled: 1 });
+  await expect(resend()).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
 });
 
 test('malformed requests are rejected with the name of the field', async () => {
@@ -248,6 +313,7 @@ test('malformed requests are rejected with the name of the field', async () => {
     [{ action: 'mark', how: 'retried', letters: [letter, letter] }, 'must ascend'],
     [{ action: 'mark', how: 'lost', letters: [letter] }, 'How must be'],
     [{ action: 'check', letters: [{ ...letter, round: -1 }] }, 'a round from 0'],
+    [{ action: 'copy', letters: [letter] }, 'Records must have one entry'],
   ] as const)
     await expect(askJobs(client, EMAILS, { groupId: 'mailer', ...request })).rejects.toThrow(message);
   const [unchosen, hint] = await Promise.all([flotilla('jobs discard mailer --execute'), flotilla('queues')]);

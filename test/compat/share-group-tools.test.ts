@@ -8,6 +8,7 @@ import { copyGroups } from '../../src/cli/repair/copy-groups.ts';
 import { deleteGroup, describeGroup } from '../../src/client/admin/groups.ts';
 import { compressorOf } from '../../src/client/compressor.ts';
 import { alterConfigs } from '../../src/client/configs.ts';
+import { appendLetters } from '../../src/client/operations/dead-letters/append-letters.ts';
 import { resendDeadLetters } from '../../src/client/operations/dead-letters/resend.ts';
 import { diagnoseCluster } from '../../src/client/operations/diagnose-cluster.ts';
 import { rewindGroups } from '../../src/client/operations/group-rewind.ts';
@@ -43,8 +44,11 @@ async function queueWith(values: readonly string[], configs: Record<string, stri
   const groups = (words: string) => flotilla(`groups ${words}`);
   const resend = (isDryRun = false) =>
     resendDeadLetters(client, 'mailer', { isDryRun, signal: new AbortController().signal });
+  /** As on Kafka. */
+  const append = (isDryRun = false) =>
+    appendLetters(client, 'mailer', { isDryRun, signal: new AbortController().signal });
   const added = async () => (await valuesIn(cluster, 'emails')).slice(values.length);
-  return { cluster, client, worker, finish, flotilla, groups, resend, added };
+  return { cluster, client, worker, finish, flotilla, groups, resend, append, added };
 }
 
 test('a share group is described, reset, listed and deleted', async () => {
@@ -75,16 +79,16 @@ test('neither a recovery nor a restore gives a share group committed offsets', a
   expect((await describeGroup(client, 'mailer')).type).toBe('share');
 });
 
-test("each of the group's own dead letters is sent once, even much later", async () => {
-  const { cluster, client, worker, finish, resend, added } = await queueWith(['bad 1', 'good', 'bad 2']);
+test("without marks, each of the group's own dead letters is sent once, even much later", async () => {
+  const { cluster, client, worker, finish, append, added } = await queueWith(['bad 1', 'good', 'bad 2']);
   await worker.stop();
   const letters = await cluster.records(DLQ);
   const audit = await startMailer(cluster, { group: 'audit', deadLetterTopic: DLQ });
   await finish('audit');
   await audit.stop();
   await cluster.produce(DLQ, [letters[0]!, { value: 'no letter' }]);
-  expect([await resend(true), await added()]).toMatchObject([{ records: 2, duplicates: 1 }, []]);
-  await Promise.all([resend(), resend()]);
+  expect([await append(true), await added()]).toMatchObject([{ records: 2, duplicates: 1 }, []]);
+  await Promise.all([append(), append()]);
   expect(await added()).toEqual(['bad 1', 'bad 2']);
   const { key, headers } = (await cluster.records('emails')).at(-1)!;
   expect([key, headers]).toEqual(['ada', { trace: '7' }]);
@@ -92,31 +96,32 @@ test("each of the group's own dead letters is sent once, even much later", async
   await alterConfigs(client, { kind: 'topic', name: DLQ }, [{ name: 'retention.ms', value: '-1' }]);
   await cluster.advanceTime('400d');
   await cluster.produce(DLQ, [letters[1]!]);
-  expect(await resend()).toMatchObject({ records: 0, duplicates: 1 });
+  expect(await append()).toMatchObject({ records: 0, duplicates: 1 });
 });
 
-test('a failed run leaves its letters to the next, which does not chase those that fail again', async () => {
-  const { cluster, finish, resend, added } = await queueWith(['bad']);
+test('without marks, a failed run leaves its letters to the next, which does not chase those that fail again', async () => {
+  const { cluster, finish, append, added } = await queueWith(['bad']);
   await cluster.fail({ api: 'Produce', topic: 'emails' }, 'TOPIC_AUTHORIZATION_FAILED');
-  await expect(resend()).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
+  await expect(append()).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
   await cluster.loseAnswer({ api: 'Produce', topic: 'emails' });
-  await resend();
+  await append();
   await finish();
-  expect([await added(), await resend(true)]).toMatchObject([['bad'], { records: 1 }]);
+  expect([await added(), await append(true)]).toMatchObject([['bad'], { records: 1 }]);
   await cluster.fail({ api: 'OffsetCommit', times: Number.POSITIVE_INFINITY }, 'GROUP_AUTHORIZATION_FAILED');
-  await expect(resend()).rejects.toThrow(/GROUP_AUTHORIZATION_FAILED.*Sent 1 record/);
+  await expect(append()).rejects.toThrow(/GROUP_AUTHORIZATION_FAILED.*Sent 1 record/);
 });
 
 test('a letter without a copy is read from its source, and those that cannot be sent are reported', async () => {
   const configs = { 'errors.deadletterqueue.copy.record.enable': 'false' };
-  const { cluster, client, worker, groups } = await queueWith(['bad 1', 'bad 2'], configs);
+  const { cluster, client, worker, groups, append } = await queueWith(['bad 1', 'bad 2'], configs);
   await worker.stop();
   await deleteRecords(client, [{ topic: 'emails', partition: 0, offset: 1 }]);
   const { headers } = (await cluster.records(DLQ))[0]!;
   await cluster.produce(DLQ, [{ value: 'stray', headers: { ...headers, [DEAD_LETTER_HEADER.topic]: 'other' } }]);
   const { stdout, stderr, status } = groups('resend mailer --execute');
-  expect(stdout).toMatch(/Sent 1 record from dlq.emails to emails.\nOther groups/);
-  expect(stderr).toMatch(/2 dead letters cannot be sent.*0 of emails-0 is gone.*other-0.*does not read/s);
+  expect(stdout).toBe('Resent 1 dead job from dlq.emails.\n');
+  expect(stderr).toMatch(/1 dead letter cannot be sent.*emails-0@0 is gone.*has no copy/s);
+  expect((await append()).problems.join()).toMatch(/0 of emails-0 is gone.*other-0.*does not read/s);
   expect([status, await valuesIn(cluster, 'emails'), await valuesIn(cluster, 'other')]).toEqual([
     1,
     ['bad 2', 'bad 2'],
@@ -158,7 +163,7 @@ test("doctor's advice explains dying jobs, and keeps further jobs from being del
 });
 
 test('a letter that fits its topic only with compression is sent, and the dry run checks its size', async () => {
-  const { client, worker, finish, resend, added } = await queueWith(['bad 1']);
+  const { cluster, client, worker, finish, resend, append } = await queueWith(['bad 1']);
   const limit = (bytes: number) =>
     alterConfigs(client, { kind: 'topic', name: 'emails' }, [{ name: 'max.message.bytes', value: `${bytes}` }]);
   const large = 'bad'.repeat(100_000);
@@ -166,11 +171,16 @@ test('a letter that fits its topic only with compression is sent, and the dry ru
   await producer.send([{ key: null, value: Buffer.from(large), timestamp: Date.now() }]);
   await finish();
   await worker.stop();
+  await deleteRecords(client, [{ topic: 'emails', partition: 0, offset: 2 }]);
   await limit(200);
-  await expect(resend(true)).rejects.toThrow('raise its max.message.bytes');
+  await expect(append(true)).rejects.toThrow('raise its max.message.bytes');
+  expect((await resend(true)).problems).toEqual([expect.stringMatching(/@1 .*Raise its max.message.bytes/)]);
   await limit(10_000);
+  await append();
+  expect(await valuesIn(cluster, 'emails')).toEqual(['bad 1', large]);
+  await deleteGroup(client, 'mailer.resent-dead-letters');
   await resend();
-  expect(await added()).toEqual([large, 'bad 1', large]);
+  expect(await valuesIn(cluster, 'emails')).toEqual(['bad 1', large, 'bad 1', large]);
 });
 
 test('delayed jobs are produced only where they wait, are no lag, and are not given up silently', async () => {
@@ -210,16 +220,19 @@ test('doctor names an ignored delay until its advice is followed, and takes a pu
   expect([...new Set(codes)]).toEqual(['queue-jobs-trimmed']);
 });
 
-test('a dead letter is sent with its time only if that is still ahead', async () => {
-  const { cluster, client, worker, finish, resend } = await queueWith(['good']);
+test('a copy never runs early, and has no time that has passed', async () => {
+  const { cluster, client, worker, finish, resend, append } = await queueWith(['good']);
+  await alterConfigs(client, { kind: 'topic', name: 'emails' }, [{ name: 'delayed.delivery.enable', value: 'false' }]);
   const times = ['tomorrow', `${Date.now() - 1}`, `${Date.now() + 3_600_000}`];
   const jobs = times.map((time) => ({ value: 'bad', headers: { 'flotilla-run-at': time } }));
   await cluster.produce('emails', jobs);
   await finish();
   await worker.stop();
   await alterConfigs(client, { kind: 'topic', name: 'emails' }, [{ name: 'delayed.delivery.enable', value: 'true' }]);
-  await resend();
-  expect((await cluster.records('emails')).slice(4).map(({ headers }) => headers)).toEqual([{}, {}, jobs[2]!.headers]);
+  await deleteRecords(client, [{ topic: 'emails', partition: 0, offset: 4 }]);
+  expect((await resend()).problems).toEqual([expect.stringContaining('@3 has a time that is still ahead')]);
+  await append();
+  expect((await cluster.records('emails')).map(({ headers }) => headers)).toEqual([{}, {}, {}, {}, jobs[2]!.headers]);
 });
 
 test('doctor does not take jobs whose ids are taken for failed writes', async () => {

@@ -25,6 +25,7 @@
  *     60 to 63         15     see shares/share-command.ts
  *     64               16     see shares/share-command.ts
  *     65 and 66        17     see shares/share-command.ts
+ *     75 and 76        18     see shares/letter-command.ts
  *     80 to 84         17     see jobs/job-command.ts
  *
  * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1
@@ -39,6 +40,7 @@ import type { CompactionRules } from './compaction/compaction-state.ts';
 import { decodeJobCommand, type JobCommand } from './jobs/job-command.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from './log/stored-batch.ts';
 import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './producers/digested-batches.ts';
+import { decodeLetterCommand, type LetterCommand } from './shares/letter-command.ts';
 import { decodeShareChange, type ShareChange } from './shares/share-command.ts';
 import { EXTENT_ROW_BYTES, NONCE_BYTES, readExtent, readNonce, writeExtent, writeNonce } from './tier/extent-row.ts';
 import { decodeRelisting, encodeRelisting } from './tier/tier-state-codec.ts';
@@ -91,6 +93,7 @@ export type PartitionCommand =
   | { readonly kind: 'exported'; readonly timeMs: number; readonly next: number }
   | { readonly kind: 'extension'; readonly timeMs: number; readonly body: Uint8Array }
   | { readonly kind: 'share'; readonly timeMs: number; readonly change: ShareChange }
+  | LetterCommand
   | JobCommand
   | CompactionCommand
   | TransactionCommand
@@ -293,7 +296,7 @@ export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
     default: {
       const change = decodeShareChange(payload);
       if (change !== undefined) return { kind: 'share', timeMs, change };
-      return decodeJobCommand(payload) ?? decodeTransactionCommand(payload);
+      return decodeLetterCommand(payload) ?? decodeJobCommand(payload) ?? decodeTransactionCommand(payload);
     }
   }
 }

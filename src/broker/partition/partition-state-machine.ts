@@ -68,6 +68,7 @@ import {
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from './partition-extension.ts';
 import type { BatchContent } from './producers/batch-content.ts';
 import { ProducerStates, type SequencedBatch } from './producers/producer-states.ts';
+import { applyLetterChange } from './shares/letter-command.ts';
 import { PartitionShares } from './shares/partition-shares.ts';
 import { TierState } from './tier/tier-state.ts';
 import { controlBatch } from './transactions/control-batch.ts';
@@ -600,6 +601,10 @@ export class PartitionStateMachine implements StateMachine {
         return this.#applyEnds(command, term);
       case 'share':
         return this.#shares.apply(command.change, this.#index, this.log);
+      case 'letters':
+        return applyLetterChange(command.change, this.#shares.groups.get(command.change.groupId), (batch) =>
+          this.log.append(batch, 0, batch.length, term, this.#timeMs),
+        );
       case 'job':
         return this.#jobs.apply(command.change, this.#index, (batch) =>
           this.log.append(batch, 0, batch.length, term, this.#timeMs),

@@ -35,6 +35,7 @@ import type { Recompressor } from './recompression/recompressor.ts';
 import type { RestoredRecords } from './restored-records.ts';
 import type { RetentionHold } from './retention-hold.ts';
 import { RetentionPause } from './retention-pause.ts';
+import { encodeLetterCommand, type LetterChange } from './shares/letter-command.ts';
 import { encodeShareCommand, type ShareChange } from './shares/share-command.ts';
 import type { ShareState } from './shares/share-state.ts';
 import type { ColdWaiter } from './tier/cold-reader.ts';
@@ -494,7 +495,20 @@ export class Partition implements PartitionLog {
   /** Resolves with the result of apply, or with NOT_LEADER_OR_FOLLOWER if the change may be proposed again. */
   proposeJobChange(change: JobChange): Promise<ErrorCode> {
     const hasRecords = change.kind === 'tick' && change.batch.length > 0;
-    const command = encodeJobCommand(change, hasRecords ? (this.#nextTimeMs() ?? -1) : -1);
+    return this.#proposeChange((timeMs) => encodeJobCommand(change, timeMs), hasRecords);
+  }
+
+  /** Resolves like {@link proposeJobChange}. */
+  proposeLetterChange(change: LetterChange): Promise<ErrorCode> {
+    return this.#proposeChange((timeMs) => encodeLetterCommand(change, timeMs), change.kind === 'copy');
+  }
+
+  get settings(): TopicSettings {
+    return this.#settings();
+  }
+
+  #proposeChange(encode: (timeMs: number) => Uint8Array, hasRecords: boolean): Promise<ErrorCode> {
+    const command = encode(hasRecords ? (this.#nextTimeMs() ?? -1) : -1);
     return new Promise((resolve) => {
       const done = (outcome: ProposalOutcome): void =>
         resolve(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER);

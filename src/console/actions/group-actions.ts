@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { setGroupLimits, setGroupPaused } from '../../client/admin/group-limits.ts';
 import { deleteGroup } from '../../client/admin/groups.ts';
-import { PartialResendError, resendDeadLetters } from '../../client/operations/dead-letters/resend.ts';
+import { resendDeadLetters } from '../../client/operations/dead-letters/resend.ts';
+import { PartlyHandledError } from '../../client/operations/jobs/handle-dead-jobs.ts';
 import { applyReset, planReset } from '../../client/operations/reset-plan.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { counted, listed, MINUTE_MS, whole } from '../format.ts';
@@ -57,11 +58,11 @@ export const GROUP_ACTIONS = {
   resendDeadLetters: change(v.object({ group: NAME }), async ({ group }, { client, signal }) => {
     try {
       const { records, topics, skipped } = await resendDeadLetters(client, group, { isDryRun: false, signal });
-      const to = records === 0 ? '' : ` to ${listed(topics.map((topic) => `\`${topic}\``))}`;
+      const to = topics.length === 0 ? '' : ` to ${listed(topics.map((topic) => `\`${topic}\``))}`;
       const rest = skipped === 0 ? '' : `. ${whole(skipped)} could not be sent`;
       return `Sent ${counted(records, 'dead letter')} of \`${group}\`${to}${rest}`;
     } catch (error) {
-      throw error instanceof PartialResendError ? new PartialChange(error.message) : error;
+      throw error instanceof PartlyHandledError ? new PartialChange(error.message) : error;
     }
   }),
 

@@ -1,7 +1,8 @@
 import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { registryPath, type VersionJson } from '../../admin-api/registry-client.ts';
-import { copyOnce } from '../../client/operations/dead-letters/copy-letter.ts';
+import { resendLetter } from '../../client/operations/dead-letters/resend-letter.ts';
+import { placeName } from '../../client/operations/jobs/job.ts';
 import type { OutgoingRecord } from '../../client/outgoing-record.ts';
 import { compressionOfCopies, Producer } from '../../client/producer.ts';
 import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
@@ -135,9 +136,11 @@ export const RECORD_ACTIONS = {
   resendRecord: change(v.object({ source: PLACE, ...DESTINATION }), async ({ source, topic, partition }, context) => {
     const record = storedOf(await readRecord(source, context));
     const { key, value, headers } = record;
-    const place = await copyOnce(context.client, { record, from: source, toTopic: topic }, () =>
-      write(topic, { key, value, headers, partition }, context),
-    );
+    const { client, signal } = context;
+    const resent = await resendLetter(client, { record, fromTopic: source.topic, toTopic: topic, signal });
+    if (resent !== undefined)
+      return `Job \`${placeName(resent.job)}\` of \`${resent.group}\` ${resent.isCopy ? 'appended again' : 'retried'}`;
+    const place = await write(topic, { key, value, headers, partition }, context);
     return `Offset ${whole(source.offset)} of \`${nameOf(source)}\` sent to ${place}`;
   }),
 };

@@ -217,7 +217,7 @@ export class ClusterOracle {
     } else if (command.kind === 'endTransactions') {
       // Records that coordinators write for tools are not checked.
       if (!machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) this.#writtenByApply(group, applied);
-    } else if (command.kind === 'job') {
+    } else if (command.kind === 'job' || command.kind === 'letters') {
       this.#writtenByApply(group, applied);
     } else if (command.kind === 'extension' && machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) {
       isGeneration = this.groups.applied(decodeGroupCommand(command.body), result as ErrorCode);

@@ -3,14 +3,18 @@
  * retry, so each letter has a *round*: the number of the job's letters that had been handled when it was written.
  */
 
-import { HANDLINGS, type Handling } from '../../../kafka-protocol/jobs-api.ts';
+import { HANDLINGS, type Handling, type NamedLetter } from '../../../kafka-protocol/jobs-api.ts';
 import { assert } from '../../../std/assert.ts';
+import { crc32c } from '../../../std/crc32c.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { int64, type Layout, struct, uvarint } from '../../calls/binary.ts';
 import { OffsetRanges, spanOf, type ValuedRange } from './offset-ranges.ts';
 
 /** One command can exceed it. */
 export const MARK_RANGES_MAX = 100_000;
+/** No log reaches this offset. */
+const FIRST_STAND_IN = 2 ** 52;
+const STAND_IN_SPAN = 2 ** 20;
 
 export interface Mark {
   /** The letters of all earlier rounds are handled. */
@@ -24,6 +28,17 @@ export interface Mark {
 export interface LetterRound {
   readonly offset: number;
   readonly round: number;
+}
+
+/** Where a letter is marked whose offset another record has taken over. It is a hash, which its duplicates share. */
+export function standInFor({ offset, round, checksum, timestamp }: NamedLetter): LetterRound {
+  const content = checksum < 0 ? timestamp : checksum;
+  const hash = crc32c(Buffer.from(`${Math.floor(offset / STAND_IN_SPAN)} ${round} ${content}`)) >>> 1;
+  return { offset: FIRST_STAND_IN + hash * STAND_IN_SPAN + (offset % STAND_IN_SPAN), round: 0 };
+}
+
+export function isStandIn({ offset }: Pick<LetterRound, 'offset'>): boolean {
+  return offset >= FIRST_STAND_IN;
 }
 
 export const handling: Layout<Handling> = {
@@ -91,6 +106,16 @@ export class LetterMarks {
       else this.#set({ from, to }, { ...value, rounds: value.rounds - 1 });
     }
     return count;
+  }
+
+  /** Opens the letter again, unless its job has been repeated. Returns whether it has opened it. */
+  takeBack(letter: LetterRound): boolean {
+    const how = this.handlingOf(letter);
+    if (how !== 'discarded' && how !== 'resent') return false;
+    const { offset, round } = letter;
+    if (round === 0) this.#marks.take(spanOf(offset));
+    else this.set({ offset, round: round - 1 }, 'retried', this.at(offset)!.atMs);
+    return true;
   }
 
   forget(range: OffsetRange): void {

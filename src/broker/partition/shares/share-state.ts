@@ -5,7 +5,7 @@
 import type { Handling, MarkOutcome } from '../../../kafka-protocol/jobs-api.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { type DelayBlock, owes, type Rescheduling } from './delay-block.ts';
-import { LetterMarks, type LetterRound, MARK_RANGES_MAX } from './letter-marks.ts';
+import { isStandIn, LetterMarks, type LetterRound, MARK_RANGES_MAX } from './letter-marks.ts';
 import { OffsetRanges, sizeOf, spanOf, type ValuedRange } from './offset-ranges.ts';
 import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
 
@@ -92,6 +92,7 @@ export class ShareState {
   mark(letter: LetterRound, how: Handling, atMs: number): void {
     this.marks.set(letter, how, atMs);
     if (how === 'retried') this.unfinished.set(spanOf(letter.offset), NO_ATTEMPT);
+    if (isStandIn(letter)) return;
     // The job may have died before a reset.
     if (how !== 'copied') this.handledCount = Math.min(this.handledCount + 1, this.totals.dead);
   }

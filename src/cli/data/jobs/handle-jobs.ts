@@ -14,6 +14,7 @@ export interface HandleOptions extends ConnectionOptions {
   readonly reason?: string;
   readonly all?: boolean;
   readonly execute?: boolean;
+  readonly force?: boolean;
   readonly json: boolean;
 }
 
@@ -30,7 +31,7 @@ const WORDS = {
 
 export async function handleJobs(client: KafkaClient, task: Task, options: HandleOptions): Promise<void> {
   const { verb, group, names } = task;
-  const { key, reason, execute = false, json } = options;
+  const { key, reason, execute = false, force: isForced, json } = options;
   const { how, doing } = WORDS[verb];
   const jobGroup = await openJobGroup(client, group);
   const jobs = names.length === 0 ? undefined : names.map((name) => placeOf(name, jobGroup));
@@ -39,7 +40,7 @@ export async function handleJobs(client: KafkaClient, task: Task, options: Handl
   if (execute) onInterrupt(() => interrupt.abort());
   progress(`${execute ? doing : 'Reading'} the dead jobs`);
   const selection = { jobs, key, reason };
-  const handled = await handleDeadJobs(client, jobGroup, { how, selection, isDryRun: !execute, signal });
+  const handled = await handleDeadJobs(client, jobGroup, { how, selection, isDryRun: !execute, isForced, signal });
   const { examples, handledBefore, rejected, problems } = handled;
   const isDone = execute && !signal.aborted;
   const result = { jobs: handled.jobs, examples: examples.map(jobJson), handledBefore, rejected, problems };

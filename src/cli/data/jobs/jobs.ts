@@ -41,7 +41,9 @@ export function addJobCommands(program: Command): void {
     ['retry', 'run dead jobs again, in this group only'],
     ['discard', 'give dead jobs up, so that no retry or resend takes them'],
   ] as const) {
-    withFilters(command(verb, `${description}; a dry run without --execute`))
+    const handling = withFilters(command(verb, `${description}; a dry run without --execute`));
+    if (verb === 'retry') handling.option('--force', 'also the jobs that could undo later ones of their keys');
+    handling
       .argument('[JOB...]', JOB_HELP, (text: string, before: JobName[] = []) => [...before, jobName(text)])
       .addOption(new Option('--all', 'all dead jobs of the group').conflicts(['key', 'reason']))
       .addOption(new Option('--dry-run', 'only show the jobs (the default)').conflicts('execute'))

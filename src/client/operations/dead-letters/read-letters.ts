@@ -5,6 +5,7 @@ import {
   DEAD_LETTER_PREFIX,
   LETTER_CLOCK_SKEW_MS,
 } from '../../../kafka-protocol/dead-letter-headers.ts';
+import { contentChecksum } from '../../../kafka-protocol/jobs-api.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { textOf } from '../../bytes-as-text.ts';
 import { type Piece, type ReadRange, readPartitions } from '../../consumer/read-partitions.ts';
@@ -56,6 +57,11 @@ export function letterHeader({ headers }: LogRecord, name: keyof typeof DEAD_LET
 
 export function hasCopy({ key, value, headers }: Letter): boolean {
   return key !== null || value !== null || headers.length > 0;
+}
+
+/** It is -1 if the letter has no copy of its record. */
+export function checksumOf(letter: Letter): number {
+  return hasCopy(letter) ? contentChecksum(letter) : -1;
 }
 
 /** Passes over deleted records, but throws for those that cannot be read now. */

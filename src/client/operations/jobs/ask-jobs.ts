@@ -16,6 +16,7 @@ type Request = Omit<EncodableRequestOf<typeof jobsApi>, 'topic' | 'partition'> &
 
 export interface JobGroup {
   readonly group: string;
+  readonly featureLevel: number;
   /** The partitions that it reads, in the order of their names. */
   readonly positions: readonly SharePosition[];
 }
@@ -37,7 +38,7 @@ export async function openJobGroup(client: KafkaClient, group: string): Promise<
   const { type, state } = await describeGroup(client, group);
   if (type !== 'share')
     throw new Error(`Group ${group} ${state === 'Dead' ? 'does not exist' : 'is not a share group'}`);
-  return { group, positions: await sharePositions(client, group) };
+  return { group, featureLevel: level, positions: await sharePositions(client, group) };
 }
 
 export async function askJobs(client: KafkaClient, source: TopicPartition, request: Request): Promise<JobsResponse> {

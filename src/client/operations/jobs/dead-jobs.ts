@@ -1,10 +1,10 @@
 /**
- * Finds a group's dead jobs. They are its letters from the committed offset of `groups resend` on, without the
- * duplicates and without those that are marked as handled.
+ * Finds a group's dead jobs. They are its letters, without the duplicates and without those that are marked as
+ * handled. The consumer group of `groups resend` counts too, for as long as it exists (adopt-resend-group.ts).
  */
 import { limitedReason } from '../../../kafka-protocol/dead-letter-headers.ts';
 import { JOB_HEADER } from '../../../kafka-protocol/job-headers.ts';
-import { JOB_EXCERPT_BYTES, JOBS_MAX } from '../../../kafka-protocol/jobs-api.ts';
+import { JOB_EXCERPT_BYTES, JOBS_MAX, type MarkOutcome } from '../../../kafka-protocol/jobs-api.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { committedOffsets } from '../../admin/group-positions.ts';
 import { resendGroupOf } from '../../admin/resend-group.ts';
@@ -17,7 +17,7 @@ import { nameOf, partitionsOf, type TopicPartition } from '../../topic-partition
 import { type Letter, letterOf, Payloads, readWhole } from '../dead-letters/read-letters.ts';
 import type { JobGroup } from './ask-jobs.ts';
 import { type Job, type Place, placeName } from './job.ts';
-import { checkLetters } from './mark-letters.ts';
+import { checkLetters, markLetters } from './mark-letters.ts';
 
 const STEP_BYTES = 4 * 2 ** 20;
 
@@ -28,6 +28,8 @@ export interface Selection {
   readonly key?: string | undefined;
   /** A part of the reason. */
   readonly reason?: string | undefined;
+  /** That of one letter and its duplicates. */
+  readonly identity?: string | undefined;
 }
 
 export interface Search {
@@ -38,6 +40,8 @@ export interface Search {
   readonly ends?: readonly number[] | undefined;
   /** How many records before the first letter are read, to recognize its duplicates. */
   readonly lookBack: number;
+  /** Also finds the letters that a resend has not finished, and those whose offsets have the marks of other jobs. */
+  readonly isForResend?: boolean | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -49,10 +53,11 @@ export interface DeadJob {
 /** What a part of the dead-letter topic has of the selection. */
 export interface Found {
   readonly dead: readonly DeadJob[];
-  /** The letters that are marked, including `resending`. */
-  readonly handled: readonly Letter[];
-  /** How many letters a resend has marked, but may not have sent. */
-  readonly resending: number;
+  /** The other letters, with their marks. */
+  readonly handled: ReadonlyMap<Letter, MarkOutcome>;
+  /** The letters that an interrupted resend has marked, but may not have sent. */
+  readonly unsent: readonly Letter[];
+  readonly duplicates: number;
   /** The letters whose marks cannot be checked, because their jobs' partitions are offline. */
   readonly offline: readonly Letter[];
   readonly next: Place;
@@ -71,10 +76,10 @@ export async function* findDeadJobs(
   partitions: readonly TopicPartition[],
   search: Search,
 ): AsyncGenerator<Found> {
-  const { selection, from, lookBack, signal } = search;
+  const { from, lookBack, signal } = search;
   const ends = search.ends ?? (await requireOffsets(client, partitions, 'latest'));
   const committed = await committedOffsets(client, resendGroupOf(jobGroup.group));
-  const finder = new Finder(client, jobGroup, selection);
+  const finder = new Finder(client, jobGroup, search);
   for (const [at, each] of partitions.entries()) {
     const resentTo = committed.find((offset) => nameOf(offset) === nameOf(each))?.offset ?? 0;
     const first = Math.max(resentTo, from?.partition === each.partition ? from.offset : 0);
@@ -96,17 +101,19 @@ class Finder {
   readonly #client: KafkaClient;
   readonly #group: string;
   readonly #selection: Selection;
+  readonly #isForResend: boolean;
   /** Whether each of the group's partitions is offline. */
   readonly #sources: ReadonlyMap<string, boolean>;
   readonly #named: ReadonlyMap<string, number | undefined> | undefined;
   readonly #payloads: Payloads;
   readonly #seen = new Set<string>();
-  #step = { letters: [] as Letter[], records: 0, bytes: 0 };
+  #step = { letters: [] as Letter[], duplicates: 0, records: 0, bytes: 0 };
 
-  constructor(client: KafkaClient, { group, positions }: JobGroup, selection: Selection) {
+  constructor(client: KafkaClient, { group, positions }: JobGroup, { selection, isForResend = false }: Search) {
     this.#client = client;
     this.#group = group;
     this.#selection = selection;
+    this.#isForResend = isForResend;
     this.#sources = new Map(positions.map((each) => [nameOf(each), each.isOffline]));
     this.#named = selection.jobs && new Map(selection.jobs.map((job) => [placeName(job), job.round]));
     this.#payloads = new Payloads(client);
@@ -120,25 +127,34 @@ class Finder {
     if (isWanted) this.#step.records++;
     if (isWanted) this.#step.bytes += sizeOf(record);
     const letter = letterOf(record, this.#group);
-    if (letter === undefined || !this.#mayMatch(letter) || this.#seen.has(letter.identity)) return;
+    if (letter === undefined || !this.#mayMatch(letter)) return;
+    if (isWanted && this.#seen.has(letter.identity)) this.#step.duplicates++;
+    else if (isWanted) this.#step.letters.push(letter);
     this.#seen.add(letter.identity);
-    if (isWanted) this.#step.letters.push(letter);
   }
 
   async take(next: Place): Promise<Found> {
-    const { letters } = this.#step;
-    this.#step = { letters: [], records: 0, bytes: 0 };
+    const { letters, duplicates } = this.#step;
+    this.#step = { letters: [], duplicates: 0, records: 0, bytes: 0 };
     const offline = letters.filter(({ origin }) => this.#sources.get(nameOf(origin)));
     const online = letters.filter((letter) => !offline.includes(letter));
     const outcomes = await checkLetters(this.#client, this.#group, online);
+    const handled = new Map([...outcomes].filter(([, outcome]) => outcome !== 'accepted'));
+    if (this.#isForResend) await this.#dropDoubtful(handled);
     const dead: DeadJob[] = [];
-    for (const letter of online.filter((each) => outcomes.get(each) === 'accepted')) {
+    for (const letter of online.filter((each) => outcomes.has(each) && !handled.has(each))) {
       const payload = await this.#payloads.of(letter).catch(unlessRejected);
       if (this.#hasKey(payload)) dead.push({ letter, job: deadJobOf(letter, payload, next) });
     }
-    const handled = online.filter((letter) => (outcomes.get(letter) ?? 'accepted') !== 'accepted');
-    const resending = handled.filter((letter) => outcomes.get(letter) === 'resent').length;
-    return { dead, handled, resending, offline, next };
+    const unsent = online.filter((letter) => outcomes.get(letter) === 'resent');
+    return { dead, handled, unsent, duplicates, offline, next };
+  }
+
+  /** A dry run compares the letters with their records, which a check does not. */
+  async #dropDoubtful(handled: Map<Letter, MarkOutcome>): Promise<void> {
+    const marking = { how: 'retried', isDryRun: true } as const;
+    for (const [letter, outcome] of await markLetters(this.#client, this.#group, [...handled.keys()], marking))
+      if (outcome === 'replaced' || outcome === 'resent') handled.delete(letter);
   }
 
   /** Any producer can write such headers, so a letter counts only for a partition that the group reads. */
@@ -147,6 +163,7 @@ class Finder {
     const name = placeName(origin);
     const named = this.#named;
     if (!this.#sources.has(nameOf(origin)) || (key !== null && !this.#hasKey(letter))) return false;
+    if ((this.#selection.identity ?? letter.identity) !== letter.identity) return false;
     if (named !== undefined && (!named.has(name) || (named.get(name) ?? round) !== round)) return false;
     return (reason ?? '').includes(this.#selection.reason ?? '');
   }

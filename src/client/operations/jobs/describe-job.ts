@@ -49,8 +49,6 @@ async function findLetters(
   for await (const found of findDeadJobs(client, jobGroup, partitions, search)) dead.push(...found.dead);
   // A dry run compares the letters with the record, which may only have taken over their offset.
   const letters = dead.map(({ letter }) => letter);
-  const outcomes = await markLetters(client, group, letters, { how: 'discarded', isDryRun: true }).catch(
-    unlessRejected,
-  );
+  const outcomes = await markLetters(client, group, letters, { how: 'retried', isDryRun: true }).catch(unlessRejected);
   return dead.filter(({ letter }) => outcomes?.get(letter) !== 'replaced');
 }

@@ -86,7 +86,7 @@ async function listDead(
   for await (const found of findDeadJobs(client, jobGroup, partitions, search)) {
     jobs.push(...found.dead.map(({ job }) => job));
     for (const { origin } of found.offline) offline.add(nameOf(origin));
-    resending += found.resending;
+    resending += found.unsent.length;
     next = jobs[limit]?.letter ?? (isLate() ? found.next : null);
     if (next !== null) break;
   }

@@ -8,7 +8,6 @@ import type { ResponseOf } from '../../../kafka-protocol/api.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import {
   HANDLINGS,
-  type Handling,
   JOBS_ACTIONS,
   JOBS_MAX,
   type JobsRequest,
@@ -19,6 +18,7 @@ import {
 import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { LedShares } from '../led-shares.ts';
 import type { SharePartition } from '../share-partition.ts';
+import { handlingOf } from './judge-letter.ts';
 import type { LetterMarker } from './letter-marker.ts';
 import { describeJob, listJobs } from './list-jobs.ts';
 
@@ -31,12 +31,13 @@ export interface JobsServices extends Pick<HandlerServices, 'cluster' | 'audit'>
 
 /** Far below the end of the type, because each mark adds one. */
 const ROUND_MAX = 2 ** 30;
+const MARKING_ACTIONS = ['mark', 'copy', 'reopen'];
 const TRY_AGAIN: Response = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
 
 export function jobsHandler(services: JobsServices): AnyHandler {
   return defineHandler({
     api: jobsApi,
-    access: [GROUP.describe, GROUP.read, TOPIC.describe, TOPIC.read],
+    access: [GROUP.describe, GROUP.read, TOPIC.describe, TOPIC.read, TOPIC.write],
     handle: (request, context) => handle(services, request, context),
   });
 }
@@ -49,8 +50,13 @@ async function handle(services: JobsServices, request: JobsRequest, context: Req
   const problem = problemOf(request);
   if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem };
   const { featureLevel, topics } = cluster.image;
-  if (featureLevel < LEVEL.deadJobs) {
-    const errorMessage = needsLevel('Access to single jobs', LEVEL.deadJobs, featureLevel);
+  const level = action === 'copy' || action === 'reopen' ? LEVEL.keptJobs : LEVEL.deadJobs;
+  if (featureLevel < level) {
+    const errorMessage = needsLevel(
+      level === LEVEL.deadJobs ? 'Access to single jobs' : 'A resend',
+      level,
+      featureLevel,
+    );
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage };
   }
   const topicId = topics.get(request.topic)?.topicId;
@@ -72,9 +78,9 @@ async function serve(
   context: RequestContext,
 ): Promise<Response> {
   const { action, topic, offset, limit, letters } = request;
-  if (action === 'mark') return mark(services, share, request, context);
+  if (MARKING_ACTIONS.includes(action)) return mark(services, share, request, context);
   if (action === 'check')
-    return { outcomes: letters.map((letter) => share.host.state.marks.handlingOf(letter) ?? 'accepted') };
+    return { outcomes: letters.map((letter) => handlingOf(share.host.state, letter) ?? 'accepted') };
   if (action === 'forget') return { errorCode: await services.marker.forget(share, request.oldestLetterMs) };
   const page = { offset, limit, showsContent: context.rights.has(TOPIC.read, topic) };
   const response = await (action === 'list'
@@ -84,12 +90,15 @@ async function serve(
 }
 
 async function mark(
-  { marker, audit }: JobsServices,
+  { cluster, marker, audit }: JobsServices,
   share: SharePartition,
-  { groupId, topic, partition, how, letters, isDryRun }: JobsRequest,
+  request: JobsRequest,
   context: RequestContext,
 ): Promise<Response> {
-  const outcomes = await marker.mark(share, { how: how as Handling, letters, isDryRun });
+  const { action, groupId, topic, partition, letters, isDryRun } = request;
+  const how = { copy: 'copied', reopen: 'reopened' }[action] ?? request.how;
+  const hasStandIns = cluster.image.featureLevel >= LEVEL.keptJobs;
+  const outcomes = await marker.change(share, { ...request, hasStandIns });
   if (outcomes === undefined) return TRY_AGAIN;
   const offsets = letters.filter((_, at) => outcomes[at] === 'accepted').map(({ offset }) => offset);
   if (!isDryRun && offsets.length > 0)
@@ -99,12 +108,14 @@ async function mark(
 
 /** A change needs what an acknowledgement needs. So does its dry run, which compares the records. */
 function deniedRight({ action, groupId, topic }: JobsRequest, context: RequestContext): Right | undefined {
-  const operation = action === 'mark' || action === 'forget' ? 'read' : 'describe';
+  const operation = MARKING_ACTIONS.includes(action) || action === 'forget' ? 'read' : 'describe';
   if (action !== 'groups' && !context.isAllowed(GROUP[operation], groupId)) return GROUP[operation];
-  return context.isAllowed(TOPIC[operation], topic) ? undefined : TOPIC[operation];
+  const rights = action === 'copy' ? [TOPIC.read, TOPIC.write] : [TOPIC[operation]];
+  return rights.find((right) => !context.isAllowed(right, topic));
 }
 
-function problemOf({ action, state, offset, limit, how, letters, oldestLetterMs }: JobsRequest): string | undefined {
+function problemOf(request: JobsRequest): string | undefined {
+  const { action, state, offset, limit, how, letters, records, isDryRun, oldestLetterMs } = request;
   const unlessOneOf = (field: string, value: string, values: readonly string[]): string | undefined =>
     values.includes(value) ? undefined : `${field} must be one of ${values.join(', ')}`;
   if (offset < 0 || oldestLetterMs < 0) return 'Offset and OldestLetterMs must not be negative';
@@ -115,7 +126,11 @@ function problemOf({ action, state, offset, limit, how, letters, oldestLetterMs 
     return limit < 1 || limit > JOBS_MAX
       ? `Limit must be from 1 to ${JOBS_MAX}`
       : unlessOneOf('State', state, LISTED_STATES);
-  if (action !== 'mark') return unlessOneOf('Action', action, JOBS_ACTIONS);
+  if (action === 'copy' && records.length !== letters.length)
+    return 'Records must have one entry for each of the Letters';
+  if (action === 'reopen' && isDryRun) return 'IsDryRun must be false for the action reopen';
+  if (!MARKING_ACTIONS.includes(action)) return unlessOneOf('Action', action, JOBS_ACTIONS);
   const isAscending = letters.every((each, at) => at === 0 || each.offset > letters[at - 1]!.offset);
-  return isAscending ? unlessOneOf('How', how, HANDLINGS) : 'The offsets of the Letters must ascend';
+  if (!isAscending) return 'The offsets of the Letters must ascend';
+  return action === 'mark' ? unlessOneOf('How', how, HANDLINGS) : undefined;
 }

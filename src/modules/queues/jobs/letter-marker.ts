@@ -1,44 +1,30 @@
-/** Marks dead letters as handled, and retries their jobs. A letter is only a client's claim, so the log decides. */
+/** Marks dead letters as handled, and retries or copies their jobs. */
 import { fullest, LimitMeter } from '../../../broker/limits/limit-meter.ts';
 import { MARK_RANGES_MAX } from '../../../broker/partition/shares/letter-marks.ts';
 import type { MarkedLetter } from '../../../broker/partition/shares/share-state.ts';
 import { shortened } from '../../../broker/security/shortened.ts';
-import { LETTER_CLOCK_SKEW_MS } from '../../../kafka-protocol/dead-letter-headers.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import {
-  contentChecksum,
-  type Handling,
-  type MarkOutcome,
-  type NamedLetter,
-} from '../../../kafka-protocol/jobs-api.ts';
-import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
-import type { RecordCursor } from '../../../kafka-protocol/record-cursor.ts';
-import { timestampAt } from '../../../kafka-protocol/records.ts';
+import type { Handling, JobsRequest, MarkOutcome } from '../../../kafka-protocol/jobs-api.ts';
 import type { Clock } from '../../../std/environment.ts';
-import { timeOf } from '../scheduler/job-reader.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { subjectOf } from '../share-usage.ts';
 import { changeShare } from '../start-share.ts';
-import { dueMsIfAhead } from './job-status.ts';
+import { batchOfCopies, judgeCopy } from './copy-batch.ts';
+import { type FoundLetter, findRecords, judge } from './judge-letter.ts';
 import { HANDLED_LETTERS } from './mark-limits.ts';
-import { type Missing, RequestReader } from './read-records.ts';
 
 /** A mark is later than its letter, unless the leaders' clocks differ. */
 const FORGET_MARGIN_MS = 3_600_000;
 /** Retried jobs may fill this part of the limit on waiting records. At the limit, new jobs would have to wait. */
 const WAITING_SHARE = 1 / 2;
 
-export interface Marking {
-  readonly how: Handling;
-  readonly letters: readonly NamedLetter[];
-  readonly isDryRun: boolean;
+export interface Marking extends Pick<JobsRequest, 'action' | 'how' | 'letters' | 'records' | 'isDryRun' | 'isForced'> {
+  /** Whether the feature level allows marks for letters whose records were replaced. */
+  readonly hasStandIns: boolean;
 }
 
-interface Original {
-  readonly checksum: number;
-  readonly timestamp: number;
-  readonly runAtMs: number | undefined;
-}
+/** The outcomes are for the first letters, and at least for one. Undefined if the request must be repeated. */
+type Outcomes = Promise<MarkOutcome[] | undefined>;
 
 export class LetterMarker {
   readonly limit: LimitMeter;
@@ -54,9 +40,9 @@ export class LetterMarker {
     this.limit = new LimitMeter(HANDLED_LETTERS, clock, () => fullest(shares().map(usageOf)));
   }
 
-  /** The outcomes are for the first letters, and at least for one. Undefined if the request must be repeated. */
-  mark(share: SharePartition, marking: Marking): Promise<MarkOutcome[] | undefined> {
-    const turn = (this.#turns.get(share) ?? Promise.resolve()).then(() => this.#mark(share, marking));
+  /** Serves the actions `mark`, `copy` and `reopen`. */
+  change(share: SharePartition, marking: Marking): Outcomes {
+    const turn = (this.#turns.get(share) ?? Promise.resolve()).then(() => this.#change(share, marking));
     this.#turns.set(share, turn);
     return turn;
   }
@@ -67,47 +53,52 @@ export class LetterMarker {
     return changeShare(log, { kind: 'forgetMarks', groupId, beforeMs });
   }
 
-  async #mark(share: SharePartition, { how, letters, isDryRun }: Marking): Promise<MarkOutcome[] | undefined> {
-    const { host } = share;
-    const offsets = letters.map(({ offset }) => offset);
-    const originals = await new RequestReader(host).each(offsets, originalOf);
-    if (!host.isCurrent()) return undefined;
-    const room = how === 'retried' ? WAITING_SHARE * share.waitingMax - host.state.unfinished.size : Infinity;
-    const accepted: MarkedLetter[] = [];
-    const outcomes = originals.map((original, at): MarkOutcome => {
-      const letter = { ...letters[at]!, runAtMs: typeof original === 'string' ? undefined : original.runAtMs };
-      const outcome = judge(share, letter, how, original);
-      if (outcome !== 'accepted') return outcome;
-      if (accepted.length >= room) return 'tooManyWaiting';
-      accepted.push(letter);
-      return outcome;
-    });
-    if (isDryRun) return outcomes;
-    if (outcomes.includes('tooManyMarks')) this.limit.rejected(`group ${shortened(host.groupId)}`);
-    return accepted.length === 0 || (await share.mark(how, accepted)) === ErrorCode.NONE ? outcomes : undefined;
+  async #change(share: SharePartition, marking: Marking): Outcomes {
+    const { action, letters, isDryRun } = marking;
+    const found = await findRecords(share, letters);
+    if (!share.host.isCurrent()) return undefined;
+    if (action === 'reopen') return reopen(share, found);
+    const outcomes = await (action === 'copy' ? copy : mark)(share, found, marking);
+    if (!isDryRun && outcomes?.includes('tooManyMarks')) this.limit.rejected(`group ${shortened(share.host.groupId)}`);
+    return outcomes;
   }
 }
 
-function judge(
-  share: SharePartition,
-  letter: NamedLetter & MarkedLetter,
-  how: Handling,
-  original: Original | Missing,
-): MarkOutcome {
-  const { state, log } = share.host;
-  // A topic that is created again, and a recovery, reuse offsets. The marks there are then those of other jobs.
-  if (letter.offset >= log.highWatermark || (typeof original !== 'string' && !isOf(letter, original)))
-    return 'replaced';
-  const outcome = state.judge(letter, how, log.logStartOffset);
-  if (outcome !== 'accepted' || how === 'copied') return outcome;
-  if (original === 'unreadable' || (original === 'gone' && how === 'retried')) return original;
-  return how === 'retried' && dueMsIfAhead(share, letter.offset, letter.runAtMs) !== undefined ? 'early' : outcome;
+async function mark(share: SharePartition, found: readonly FoundLetter[], marking: Marking): Outcomes {
+  const how = marking.how as Handling;
+  const room = how === 'retried' ? WAITING_SHARE * share.waitingMax - share.host.state.unfinished.size : Infinity;
+  const accepted: MarkedLetter[] = [];
+  const outcomes = found.map((each): MarkOutcome => {
+    const outcome = each.record === 'replaced' && !marking.hasStandIns ? 'replaced' : judge(share, each, how);
+    if (outcome !== 'accepted') return outcome;
+    if (accepted.length >= room) return 'tooManyWaiting';
+    accepted.push(each.letter);
+    return outcome;
+  });
+  if (marking.isDryRun || accepted.length === 0) return outcomes;
+  return (await share.mark(how, accepted)) === ErrorCode.NONE ? outcomes : undefined;
 }
 
-function isOf({ checksum, timestamp }: NamedLetter, original: Original): boolean {
-  return checksum < 0 ? original.timestamp <= timestamp + LETTER_CLOCK_SKEW_MS : checksum === original.checksum;
+async function copy(share: SharePartition, found: readonly FoundLetter[], marking: Marking): Outcomes {
+  const { host } = share;
+  const { records, isForced, isDryRun } = marking;
+  const outcomes = found.map((each, at) => {
+    const outcome = judge(share, each, 'resent');
+    return outcome === 'accepted' ? judgeCopy(host, records[at]!, isForced) : outcome;
+  });
+  const isAccepted = (_: unknown, at: number): boolean => outcomes[at] === 'accepted';
+  const letters = found.filter(isAccepted).map(({ letter }) => letter);
+  if (letters.length === 0) return outcomes;
+  const batch = batchOfCopies(host, records.filter(isAccepted));
+  if (batch === undefined && letters.length > 1) return copy(share, found.slice(0, found.length / 2), marking);
+  if (batch === undefined) return outcomes.map((outcome) => (outcome === 'accepted' ? 'tooLarge' : outcome));
+  if (isDryRun) return outcomes;
+  const change = { kind: 'copy', groupId: host.groupId, letters, atMs: host.stampMs(), batch } as const;
+  return (await host.log.proposeLetterChange(change)) === ErrorCode.NONE ? outcomes : undefined;
 }
 
-function originalOf(record: RecordCursor, batch: RecordBatch): Original {
-  return { checksum: contentChecksum(record), timestamp: timestampAt(batch, record), runAtMs: timeOf(record) };
+async function reopen({ host: { log, groupId } }: SharePartition, found: readonly FoundLetter[]): Outcomes {
+  const letters = found.map(({ letter }) => letter);
+  const errorCode = await log.proposeLetterChange({ kind: 'reopen', groupId, letters });
+  return errorCode === ErrorCode.NONE ? letters.map(() => 'accepted') : undefined;
 }

@@ -8,7 +8,7 @@ export const HANDLED_LETTERS: Limit = {
   per: 'share group and partition',
   setBy: MARK_RANGES_MAX,
   cause: 'A group remembers each dead job that was retried, discarded or resent, for as long as its letter may exist',
-  consequence: 'No further dead jobs of that partition can be retried or discarded. They can still be resent',
+  consequence: 'No further dead jobs of that partition can be retried, discarded or resent',
   remedy:
-    'Resend the dead letters. Each retry, discard or resend also frees the ranges that are over an hour older than the oldest letter, so a shorter retention of the dead-letter topic makes room',
+    'Each retry, discard or resend also frees the ranges that are over an hour older than the oldest letter, so export the oldest letters and trim the dead-letter topic',
 };

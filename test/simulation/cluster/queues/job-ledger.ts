@@ -1,4 +1,5 @@
 /** What the share group has done with each record of one partition, by its log and by what the members saw. */
+import { isStandIn } from '../../../../src/broker/partition/shares/letter-marks.ts';
 import { spanOf } from '../../../../src/broker/partition/shares/offset-ranges.ts';
 import type { Settlement, ShareOutcome } from '../../../../src/broker/partition/shares/settlement.ts';
 import type { ShareState } from '../../../../src/broker/partition/shares/share-state.ts';
@@ -105,7 +106,7 @@ export class JobLedger {
   /** A retried job is new again. The deletion of its record takes the mark back, which this does not follow. */
   mark(offset: number, round: number, how: Handling): string | undefined {
     const outcome = this.#settled.get(offset)?.outcome;
-    if (how === 'copied' || (offset < this.log.start && how !== 'retried')) return undefined;
+    if (how === 'copied' || isStandIn({ offset }) || (offset < this.log.start && how !== 'retried')) return undefined;
     if (round !== (this.#rounds.get(offset) ?? 0)) return `is ${how}, but its letter of round ${round} is not open`;
     if (outcome !== 'archived') return `is ${how} while it is ${outcome ?? 'new'}`;
     this.#rounds.set(offset, round + 1);

@@ -54,7 +54,7 @@ export class JobOperator {
     const how = random.pick(['retried', 'retried', 'discarded'] as const);
     try {
       const group = await openJobGroup(client, QUEUE_GROUP);
-      await handleDeadJobs(client, group, { how, selection: {}, isDryRun: false, signal });
+      await handleDeadJobs(client, group, { how, selection: {}, isDryRun: false, isForced: true, signal });
       await listJobs(client, group, { state, limit: 20, signal });
     } finally {
       client.close();

@@ -37,10 +37,21 @@ async function withClient<Result>(cluster: StoryCluster, work: (client: KafkaCli
   return work(client).finally(() => client.close());
 }
 
-function handle({ cluster }: QueueStage, how: 'retried' | 'discarded', offsets?: readonly number[]): Promise<Handled> {
+function handle(
+  { cluster }: QueueStage,
+  how: 'retried' | 'discarded',
+  offsets?: readonly number[],
+  isForced = false,
+): Promise<Handled> {
   const selection = { jobs: offsets?.map((offset) => ({ topic: JOBS, partition: 0, offset })) };
   return withClient(cluster, async (client) =>
-    handleDeadJobs(client, await openJobGroup(client, QUEUE_GROUP), { how, selection, isDryRun: false, signal }),
+    handleDeadJobs(client, await openJobGroup(client, QUEUE_GROUP), {
+      how,
+      selection,
+      isDryRun: false,
+      isForced,
+      signal,
+    }),
   );
 }
 
@@ -114,7 +125,7 @@ async function retryReachesOnlyItsGroup(seed: number): Promise<void> {
   expectSame('The jobs of the other group', audited, [0, 1]);
 }
 
-/** A retried job waits for the one that holds its key, and then goes ahead of those that have not started. */
+/** An overtaken job needs force. It then waits for the one that holds its key, and then goes ahead of those that have not started. */
 async function retriedJobTakesItsKey(seed: number): Promise<void> {
   const stage = await formed(seed, { ordersByKey: true });
   await stage.addJobs(A, A, A, B);
@@ -122,7 +133,8 @@ async function retriedJobTakesItsKey(seed: number): Promise<void> {
   await stage.untilFinished(1);
   const member = await stage.newMember();
   const running = await stage.take(member, [1, 3]);
-  await expectRetried(stage, 1);
+  expectSame('The overtaken jobs', (await stage.cluster.step(handle(stage, 'retried'))).rejected, 1);
+  expectSame('The forced jobs', (await stage.cluster.step(handle(stage, 'retried', undefined, true))).jobs, 1);
   await stage.takeNothing(await stage.newMember());
   await stage.acknowledge(member, running, 'accept');
   for (const offset of [0, 2]) await stage.work([offset], 'accept');
@@ -166,24 +178,22 @@ async function discardAwaitsArchiving(seed: number): Promise<void> {
   await expectDead(stage, []);
 }
 
-/** The retry comes after the resend has checked the letters, and before it marks them. */
-async function retryRacesResend(seed: number): Promise<void> {
+/** Two jobs are gone. The leader fails before it responds to their resend, and another resend overtakes the repeat. */
+async function copyHappensOnce(seed: number): Promise<void> {
   const stage = await formed(seed);
   const { cluster } = stage;
-  await kill(stage, 3);
-  const resend = withClient(cluster, (client) => {
-    const askLeader = client.askLeader.bind(client);
-    client.askLeader = async (topic, partition, request) => {
-      const { action, isDryRun } = request.body as { action?: string; isDryRun?: boolean };
-      if (action === 'mark' && !isDryRun) await handle(stage, 'retried', [1]);
-      return askLeader(topic, partition, request);
-    };
-    return resendDeadLetters(client, QUEUE_GROUP, { isDryRun: false, signal });
-  });
-  expectSame('The resent records', (await cluster.step(resend)).records, 2);
-  await expectRetried(stage, 0);
-  await stage.work([1, 3, 4], 'accept');
+  await kill(stage, 2);
+  await cluster.step(deleteRecords(clientOf(cluster), [{ topic: JOBS, partition: 0, offset: 2 }]));
+  const resend = () =>
+    withClient(cluster, (client) => resendDeadLetters(client, QUEUE_GROUP, { isDryRun: false, signal }));
+  const isApplied = loseNextOutcome(stage);
+  const first = resend();
+  await cluster.until(isApplied, STEP_MS, 'The copies are not applied');
+  await stage.failOver();
+  await cluster.step(Promise.all([first, resend()]));
+  await stage.work([2, 3], 'accept');
   await stage.takeNothing(await stage.newMember());
+  await expectDead(stage, []);
 }
 
 /** Only the first mark is older than all letters that are left. */
@@ -256,6 +266,7 @@ async function marksAfterRestore(seed: number): Promise<void> {
 }
 
 export const DEAD_JOB_STORIES = {
+  copyHappensOnce,
   discardAwaitsArchiving,
   marksAfterLostMajority,
   marksAfterMove,
@@ -264,6 +275,5 @@ export const DEAD_JOB_STORIES = {
   retriedJobHasLeftItsBlock,
   retriedJobTakesItsKey,
   retryHappensOnce,
-  retryRacesResend,
   retryReachesOnlyItsGroup,
 };
