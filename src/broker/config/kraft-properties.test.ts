@@ -51,6 +51,18 @@ test('a file that is valid without the translation keeps its meaning', () => {
   }
 });
 
+test.each(['CONTROLLER', 'QUORUM'])('%s, if it would serve clients, must not bypass their authentication', (name) => {
+  const changes = {
+    ...WITH_TLS,
+    'ssl.client.auth': 'required',
+    listeners: `CLIENT://b:9092,${name}://b:9093`,
+    'listener.security.protocol.map': `CLIENT:SSL,${name}:PLAINTEXT`,
+    'controller.listener.names': name,
+    'controller.quorum.voters': '2@b:9192',
+  };
+  expect(() => parse(changes)).toThrow(`Listener ${name} would serve clients without authentication`);
+});
+
 test('an SSL controller listener requires mutual TLS, with its own keys', () => {
   const { config } = parse({ ...WITH_TLS, 'listener.name.controller.ssl.keystore.location': '/own.pem' });
   expect(config).toMatchObject({ 'raft.tls.mode': 'required', 'raft.network.trusted': false });

@@ -1,11 +1,9 @@
-/**
- * Finds insecure listeners that other machines can reach. They cause warnings rather than errors, so that an upgrade
- * never rejects a configuration that used to start.
- */
+/** Finds insecure listeners. One that the user has set up for clients causes only a warning, since Kafka serves it too. */
 
 import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { isLoopback } from '../../std/is-loopback.ts';
 import type { BrokerConfig } from './broker-config.ts';
+import { BrokerConfigError } from './broker-property.ts';
 import { isWildcard } from './endpoint.ts';
 import { HTTP_LISTENER, REGISTRY_LISTENER, securityOf } from './listener.ts';
 import { listenerProperty } from './listener-properties.ts';
@@ -33,6 +31,16 @@ export function openListeners(config: BrokerConfig): OpenListener[] {
     return [{ name, isAnonymous: !isProven, warning }];
   });
   return [...open, ...openHttp(config), ...openRegistry(config)];
+}
+
+/** A controller listener that has not become the Raft listener serves clients, and must not let them bypass the login. */
+export function rejectOpenController(config: BrokerConfig, controllerNames: readonly string[]): void {
+  const names = config.listeners.map(({ name }) => name);
+  const open = names.find((name) => ['CONTROLLER', ...controllerNames].includes(name) && !authenticates(config, name));
+  if (open === undefined || !names.some((name) => authenticates(config, name))) return;
+  throw new BrokerConfigError(
+    `Listener ${open} would serve clients without authentication, unlike Kafka's controller listener. Brokers use raft.listener instead. Allowed: listeners without it; or another name, if clients use it`,
+  );
 }
 
 /** It is served, because clients may use it. One with another name gets the warning for controller.listener.names. */

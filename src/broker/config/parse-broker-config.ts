@@ -22,7 +22,7 @@ import {
 import { parseListenerPropertyName } from './listener-properties.ts';
 import { saslProblem } from './listener-sasl.ts';
 import { raftTlsProblem, tlsProblem } from './listener-tls.ts';
-import { controllerListenerWarnings, openListeners } from './open-listeners.ts';
+import { controllerListenerWarnings, openListeners, rejectOpenController } from './open-listeners.ts';
 import type { ReferencedValues } from './references.ts';
 import { localRetentionFlaw } from './remote-storage-rules.ts';
 import { defaultReplicationFactor, REPLICATION_FACTORS, type ReplicationFactorName } from './replication-factor.ts';
@@ -74,7 +74,7 @@ function withValues(values: SetValues, changes: Readonly<Record<string, string |
 }
 
 function parseValues(
-  { fileValues, references, warnings }: SetValues,
+  { fileValues, references, controllerNames, warnings }: SetValues,
   isFirst = true,
 ): { config: BrokerConfig; warnings: string[] } {
   const parsed: Record<string, unknown> = {};
@@ -104,6 +104,7 @@ function parseValues(
     raftAdvertised: raftAddressOf(properties),
   });
   checkTogether(config);
+  rejectOpenController(config, controllerNames);
   const problem = isFirst ? hostProblem(config) : undefined;
   if (problem !== undefined) throw refusal(problem.name, textOf(config, problem.name), problem.why, problem.allowed);
   return {

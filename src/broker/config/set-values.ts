@@ -18,6 +18,8 @@ export interface SetValues {
   readonly fileValues: ReadonlyMap<string, string>;
   /** The unresolved text of values that are references. */
   readonly references: ReadonlyMap<string, string>;
+  /** The listeners that the file means for Kafka's controllers. */
+  readonly controllerNames: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -69,7 +71,12 @@ export function readSetValues(file: PropertySource, elsewhere: ReferencedValues 
       warnings.push(`Ignoring an invalid property ${which}. ${error.message}`);
     }
   }
-  return { fileValues, references, warnings };
+  const controllerNames =
+    values
+      .get('controller.listener.names')
+      ?.toUpperCase()
+      .match(/[\w-]+/g) ?? [];
+  return { fileValues, references, controllerNames, warnings };
 }
 
 /** `name` must be known. */

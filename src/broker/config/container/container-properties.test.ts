@@ -114,6 +114,11 @@ describe('variables', () => {
     ]);
   });
 
+  test('beside a file without security, those that would protect the broker stop it', () => {
+    expect(() => variablesBesideFile(factsOf(SASL), 'FILE', 'node.id=1')).toThrow('leave the broker unprotected');
+    expect(variablesBesideFile(factsOf(SASL), 'FILE', 'listeners=SSL://:9092')).toHaveLength(1);
+  });
+
   test.each([
     [{ KAFKA_CFG_NUM_PARTITIONS: '3' }, 'KAFKA_CFG_NUM_PARTITIONS'],
     [{ KAFKA_SSL_KEYSTORE_FILENAME: 'a.jks' }, 'KAFKA_SSL_KEYSTORE_FILENAME (no listener uses TLS)'],

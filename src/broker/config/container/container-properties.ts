@@ -7,6 +7,7 @@ import { rejectPolicies, translateKraft } from '../kraft-properties.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap } from '../listener.ts';
 import { withoutAliases } from '../provider-aliases.ts';
 import { readLines, rejectUnserved, textOf } from '../set-values.ts';
+import { asksForProtection } from '../unserved-properties.ts';
 import { type ContainerFacts, readNamedFile } from './container-facts.ts';
 import { dataVolume, developmentDirectory, rejectDevelopmentData, rejectUnusedVolume } from './data-volume.ts';
 import { applyJaasFile, namesJaasFile, rejectTlsOptions } from './java-options.ts';
@@ -55,13 +56,17 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
   return { values, warnings };
 }
 
-/** A properties file has always been the only configuration, but a variable must not seem to protect the broker. */
+/** The file is the whole configuration. Returns warnings, or throws if only the variables would protect the broker. */
 export function variablesBesideFile({ environment }: ContainerFacts, path: string, text: string): string[] {
-  const unread = [...propertiesOfVariables(environment)]
-    .filter(([name, value]) => mayMatter(name) || namesJaasFile(value))
-    .map(([name]) => variableOf(name))
-    .filter((variable) => !text.includes(`\${env:${variable}}`));
-  return unread.length === 0 ? [] : [`These variables have no effect, because ${path} exists: ${unread.join(', ')}`];
+  const unread = [...propertiesOfVariables(environment)].filter(
+    ([name, value]) => (mayMatter(name) || namesJaasFile(value)) && !text.includes(`\${env:${variableOf(name)}}`),
+  );
+  if (unread.length === 0) return [];
+  const sentence = `These variables have no effect, because ${path} exists: ${unread.map(([name]) => variableOf(name)).join(', ')}`;
+  if (!asksForProtection(new Map(unread)) || asksForProtection(readLines(text).values)) return [sentence];
+  throw new BrokerConfigError(
+    `${sentence}. That would leave the broker unprotected. Allowed: only the file, or only variables`,
+  );
 }
 
 /** The images bind what is advertised, and Kafka advertises the machine's name for a listener without a host. */
