@@ -5,9 +5,11 @@ import { BrokerConfigError, definitionOf, readProperty } from '../broker-propert
 import { isWildcard, parseEndpoint } from '../endpoint.ts';
 import { rejectPolicies, translateKraft } from '../kraft-properties.ts';
 import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap } from '../listener.ts';
+import { withoutAliases } from '../provider-aliases.ts';
 import { readLines, rejectUnserved, textOf } from '../set-values.ts';
+import { asksForProtection } from '../unserved-properties.ts';
 import { type ContainerFacts, readNamedFile } from './container-facts.ts';
-import { dataVolume, developmentDirectory, rejectDevelopmentData } from './data-volume.ts';
+import { dataVolume, developmentDirectory, rejectDevelopmentData, rejectUnusedVolume } from './data-volume.ts';
 import { applyJaasFile, namesJaasFile, rejectTlsOptions } from './java-options.ts';
 import { applyMountedSecrets } from './mounted-secrets.ts';
 import { describeUnused, mayMatter, rejectBitnami, rejectMisspelledListeners } from './unused-settings.ts';
@@ -26,7 +28,7 @@ const KAFKA_MODES = [
 export function containerProperties(facts: ContainerFacts): { values: Map<string, string>; warnings: string[] } {
   const mounted = facts.exists(MOUNTED_FILE) ? readNamedFile(facts, 'The container', MOUNTED_FILE) : '';
   const variables = propertiesOfVariables(facts.environment);
-  const given = new Map([...readLines(mounted).values, ...variables]);
+  const given = withoutAliases(new Map([...readLines(mounted).values, ...variables]));
   const isKafka = KAFKA_MODES.some((name) => given.has(name)) && !given.has('raft.listener');
   const isForDevelopment = !isKafka && !given.has('controller.quorum.voters');
   rejectBitnami(variables, isKafka);
@@ -38,10 +40,10 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
   const listenerNames = listeners.map(({ name }) => name);
   rejectMisspelledListeners(variables, listenerNames);
   const unusedSecrets = applySecrets(given, listenerNames, facts);
+  chooseDirectory(given, facts, isForDevelopment);
   const { values, warnings } = isKafka
     ? translateKraft(given, (name, value) => textOf(name, value, facts))
     : { values: given, warnings: [] as string[] };
-  chooseDirectory(values, facts, isForDevelopment);
   if (isForDevelopment) warnings.push(runAlone(values, ports));
   if (!values.has('http.listener')) values.set('http.listener', unusedDefault('http.listener', ports));
 
@@ -54,13 +56,17 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
   return { values, warnings };
 }
 
-/** A properties file has always been the only configuration, but a variable must not seem to protect the broker. */
+/** The file is the whole configuration. Returns warnings, or throws if only the variables would protect the broker. */
 export function variablesBesideFile({ environment }: ContainerFacts, path: string, text: string): string[] {
-  const unread = [...propertiesOfVariables(environment)]
-    .filter(([name, value]) => mayMatter(name) || namesJaasFile(value))
-    .map(([name]) => variableOf(name))
-    .filter((variable) => !text.includes(`\${env:${variable}}`));
-  return unread.length === 0 ? [] : [`These variables have no effect, because ${path} exists: ${unread.join(', ')}`];
+  const unread = [...propertiesOfVariables(environment)].filter(
+    ([name, value]) => (mayMatter(name) || namesJaasFile(value)) && !text.includes(`\${env:${variableOf(name)}}`),
+  );
+  if (unread.length === 0) return [];
+  const sentence = `These variables have no effect, because ${path} exists: ${unread.map(([name]) => variableOf(name)).join(', ')}`;
+  if (!asksForProtection(new Map(unread)) || asksForProtection(readLines(text).values)) return [sentence];
+  throw new BrokerConfigError(
+    `${sentence}. That would leave the broker unprotected. Allowed: only the file, or only variables`,
+  );
 }
 
 /** The images bind what is advertised, and Kafka advertises the machine's name for a listener without a host. */
@@ -81,9 +87,13 @@ function completeListeners(values: Map<string, string>, facts: ContainerFacts, h
 }
 
 function chooseDirectory(values: Map<string, string>, facts: ContainerFacts, isForDevelopment: boolean): void {
-  const written = values.get('log.dirs') ?? values.get('log.dir') ?? dataVolume(facts);
+  // The images take an empty variable for an unset one.
+  const chosen = values.get('log.dirs') || undefined;
+  const logDir = textOf('log.dirs', values.get('log.dir') ?? '', facts) || undefined;
   values.delete('log.dir');
+  const written = chosen ?? dataVolume(facts, logDir);
   const directory = textOf('log.dirs', written, facts);
+  if (chosen === undefined) rejectUnusedVolume(directory, [...values.values()], facts);
   // An empty value is left for the property's own error.
   const isSeparate = isForDevelopment && directory !== '';
   if (!isForDevelopment) rejectDevelopmentData(directory, facts);
