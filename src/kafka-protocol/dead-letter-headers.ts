@@ -1,4 +1,6 @@
+import { contentChecksum } from './jobs-api.ts';
 import type { RecordHeader } from './record-cursor.ts';
+import type { LogRecord } from './records.ts';
 
 export const DEAD_LETTER_PREFIX = '__dlq.errors.';
 
@@ -31,6 +33,16 @@ export function letterOriginOf(headers: readonly RecordHeader[]): LetterOrigin |
   const [topic, partition, offset, round] = [text('topic'), text('partition'), text('offset'), text('round') || '0'];
   if (!/^[\w.-]{1,249} \d{1,9} \d{1,15} \d{1,9}$/.test(`${topic} ${partition} ${offset} ${round}`)) return undefined;
   return { group: text('group'), topic, partition: Number(partition), offset: Number(offset), round: Number(round) };
+}
+
+/** Whether a letter has anything of its job's record. */
+export function hasCopy({ key, value, headers }: LogRecord): boolean {
+  return key !== null || value !== null || headers.some((header) => !header.key.startsWith(DEAD_LETTER_PREFIX));
+}
+
+/** It is -1 if the letter has no copy of its record. */
+export function checksumOf(letter: LogRecord): number {
+  return hasCopy(letter) ? contentChecksum(letter) : -1;
 }
 
 /** A record that is younger than a letter by more than this is not the letter's, and has only taken over its offset. */

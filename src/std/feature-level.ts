@@ -86,6 +86,8 @@ export const LEVEL = {
   inertClusterConfigs: 17,
   /** Retention keeps the jobs of a worker's group and open dead letters, and every topic honours delays. */
   keptJobs: 18,
+  /** One entry appends the copy of a dead job and marks its letter, and a discard can be taken back. */
+  copiedLetters: 18,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

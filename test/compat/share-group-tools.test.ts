@@ -208,15 +208,13 @@ test('delayed jobs are produced only where they wait, are no lag, and are not gi
   expect(groups('delete mailer').stderr).toMatch(/even the finished ones.*include 1 scheduled job/s);
 });
 
-test('doctor names an ignored delay until its advice is followed, and takes a purge for no loss', async () => {
+test('doctor takes a purge for no loss', async () => {
   const { cluster, worker, finish, flotilla } = await queueWith(['good']);
-  await cluster.produce('emails', [{ value: 'early', headers: { 'flotilla-run-at': `${Date.now() + 3_600_000}` } }]);
   await finish();
   await worker.stop();
-  expect(flotilla(/topics alter emails \S+enable=true/.exec(flotilla('doctor').stdout)![0]).status).toBe(0);
   await cluster.produce('emails', [{ value: 'purged' }]);
   expect(flotilla('topics trim emails --all --yes').status).toBe(0);
-  const codes = flotilla('doctor --json').stdout.match(/queue-(delay|jobs)-\w+/g);
+  const codes = flotilla('doctor --json').stdout.match(/queue-jobs-\w+/g);
   expect([...new Set(codes)]).toEqual(['queue-jobs-trimmed']);
 });
 

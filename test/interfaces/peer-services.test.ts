@@ -124,7 +124,10 @@ golden(DEPART, [{ brokerId }, '{"brokerId":2}'], EMPTY);
 const SOURCE = [{ groupId: 'g', topicId: 't', partition: 1 }, '"groupId":"g","topicId":"t","partition":1'] as const;
 golden(
   NEEDED_LETTERS,
-  [{ ...SOURCE[0], letters: [{ offset: 7, round: 2 }] }, `{${SOURCE[1]},"letters":[{"offset":7,"round":2}]}`],
+  [
+    { ...SOURCE[0], letters: [{ offset: 7, round: 2, checksum: 5, timestamp: 9 }] },
+    `{${SOURCE[1]},"letters":[{"offset":7,"round":2,"checksum":5,"timestamp":9}]}`,
+  ],
   [{ needed: [0] }, '{"needed":[0]}'],
 );
 golden(LOST_LETTERS, [{ ...SOURCE[0], count: 3 }, `{${SOURCE[1]},"count":3}`], EMPTY);

@@ -13,6 +13,7 @@ import { writeConsumerGroup } from './consumer-group-data.ts';
 import { writeDelayedJobs } from './delayed-job-data.ts';
 import { writeKeptJobs } from './kept-jobs.ts';
 import { ask, sendIdempotent } from './known-data.ts';
+import { writeLetters } from './letter-data.ts';
 import { writeQueue } from './queue-data.ts';
 import { writeSchemas } from './schema-data.ts';
 import { writeLeases, writeShareGroup } from './share-group-data.ts';
@@ -44,6 +45,7 @@ export const SINCE = {
   delayedJobs: 16,
   abortBlocks: 17,
   keptJobs: 18,
+  copiedLetters: 18,
   jobIds: 17,
   inertClusterConfigs: 17,
 };
@@ -84,6 +86,7 @@ export async function writeLater(
   if (level >= SINCE.delayedJobs) await writeDelayedJobs(port, part);
   if (level >= SINCE.jobIds) await writeQueue(port, part);
   if (level >= SINCE.keptJobs) await writeKeptJobs(port, part);
+  if (level >= SINCE.copiedLetters) await writeLetters(port, part);
   if (level >= SINCE.inertClusterConfigs) await setInertConfig(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
 }

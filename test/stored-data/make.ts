@@ -21,6 +21,7 @@ import { readDelayedJobs } from './delayed-job-data.ts';
 import { readKeptJobs } from './kept-jobs.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
+import { readLetters } from './letter-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
 import { readQueues } from './queue-data.ts';
 import { readSchemas } from './schema-data.ts';
@@ -159,6 +160,7 @@ const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT)
 const shares = level >= SINCE.shareGroups ? await readShareGroups(PORT) : undefined;
 const delayed = level >= SINCE.delayedJobs ? await readDelayedJobs(PORT) : undefined;
 const keptJobs = level >= SINCE.keptJobs ? await readKeptJobs(PORT) : undefined;
+const letters = level >= SINCE.copiedLetters ? await readLetters(PORT) : undefined;
 const queues = level >= SINCE.jobIds ? await readQueues(PORT) : undefined;
 const paused = level >= SINCE.retentionPause ? await readPausedTopics(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
@@ -170,6 +172,6 @@ const deletions =
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, keptJobs, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, keptJobs, letters, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

@@ -21,6 +21,7 @@ import { fetchFreeJobs, readDelayedJobs } from './delayed-job-data.ts';
 import { readKeptJobs } from './kept-jobs.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
+import { readLetters } from './letter-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
 import { readQueues } from './queue-data.ts';
 import { readSchemas, registryAt } from './schema-data.ts';
@@ -73,6 +74,7 @@ describe.each(levels)('version %i', (level) => {
     delayed,
     queues,
     keptJobs,
+    letters,
     schemas,
     paused = [],
     deletions,
@@ -86,6 +88,7 @@ describe.each(levels)('version %i', (level) => {
     delayed?: unknown[];
     queues?: unknown[];
     keptJobs?: unknown[];
+    letters?: unknown[];
     schemas?: unknown[];
     paused?: string[];
     deletions?: Deletions;
@@ -120,6 +123,7 @@ describe.each(levels)('version %i', (level) => {
     if (shares) expect((await readShareGroups(cluster.kafkaPort(1))).progress).toEqual(shares.progress);
     if (delayed) expect(await readDelayedJobs(cluster.kafkaPort(1))).toEqual(delayed);
     if (queues) expect(await readQueues(cluster.kafkaPort(1))).toEqual(queues);
+    if (letters) expect(await readLetters(cluster.kafkaPort(1))).toEqual(letters);
     if (keptJobs) expect(await readKeptJobs(cluster.kafkaPort(1))).toEqual(keptJobs);
     if (schemas) expect(await readSchemas(cluster.kafkaPort(1))).toEqual(schemas);
     if (security === undefined) return;

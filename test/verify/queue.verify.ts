@@ -203,7 +203,9 @@ test('on Kafka, jobs are accepted, retried, rejected and renewed, and aborted on
   }
   await producer.disconnect();
 
-  const options = { brokers: [address], topic: 'jobs', group: 'workers', concurrency: 10, attempts: 3 };
+  const required = { brokers: [address], topic: 'jobs', group: 'workers' };
+  await expect(startWorker(required, () => {})).rejects.toThrow('set deadLetterTopic: false');
+  const options = { ...required, concurrency: 10, attempts: 3, deadLetterTopic: false as const };
   await expect(startWorker({ ...options, backoffMs: 1 }, () => {})).rejects.toThrow('option backoffMs');
   await expect(startWorker({ ...options, deadLetterTopic: 'dlq.jobs' }, () => {})).rejects.toThrow(
     'option deadLetterTopic',
@@ -230,6 +232,6 @@ test('on Kafka, jobs are accepted, retried, rejected and renewed, and aborted on
   await until(() => tried.length >= expected.length, 90_000).finally(() =>
     Promise.all(workers.map(({ stop }) => stop())),
   );
-  expect(problems).toEqual(workers.map(() => expect.stringContaining('are dropped, without dead letters')));
+  expect(problems).toEqual([]);
   expect(tried.sort()).toEqual(expected.sort());
 });

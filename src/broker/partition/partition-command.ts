@@ -25,6 +25,7 @@
  *     60 to 63         15     see shares/share-command.ts
  *     64               16     see shares/share-command.ts
  *     65 and 66        17     see shares/share-command.ts
+ *     67 and 68        18     see shares/share-command.ts
  *     75 and 76        18     see shares/letter-command.ts
  *     80 to 84         17     see jobs/job-command.ts
  *

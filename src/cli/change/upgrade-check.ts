@@ -2,9 +2,10 @@
 import { type Config, describeConfigs } from '../../client/configs.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { visitBrokers } from '../../client/operations/visit-brokers.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { messageOf } from '../../std/message-of.ts';
 
+/** The highest feature level of the versions that accept these properties. */
+const UNCHECKED_LEVEL = 17;
 const IN_CLEAR = [
   "has secured listeners, but replicates records in clear over Kafka's controller listener. This version may refuse to start with that. Do one of these first:",
   '- Turn on TLS between the brokers, in three rolling restarts of their present version: raft.tls.mode=accept, then dial, then required (docs/security.md). flotilla upgrade --all --no-check does such a restart.',
@@ -18,7 +19,7 @@ const CHECKED = 'Pass --no-check once flotilla check FILE of this version accept
 export async function checkProperties(client: KafkaClient): Promise<void> {
   const visits = await visitBrokers(client, (await client.metadata([])).brokers);
   for (const { id, highestLevel } of visits) {
-    if (highestLevel === undefined || highestLevel >= LEVEL.keptJobs) continue;
+    if (highestLevel === undefined || highestLevel > UNCHECKED_LEVEL) continue;
     const configs = await describeConfigs(client, { kind: 'broker', name: `${id}` }).catch((error: unknown) => {
       throw new Error(`The properties of broker ${id} cannot be checked. ${messageOf(error)}. ${CHECKED}`);
     });

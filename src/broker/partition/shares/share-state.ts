@@ -2,10 +2,10 @@
  * What one share group has done with a partition's records. Only unfinished records take space, so a record that stays
  * unfinished for long does not limit how far the group can go on.
  */
-import type { Handling, MarkOutcome } from '../../../kafka-protocol/jobs-api.ts';
+import type { Handling, MarkOutcome, NamedLetter } from '../../../kafka-protocol/jobs-api.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { type DelayBlock, owes, type Rescheduling } from './delay-block.ts';
-import { isStandIn, LetterMarks, type LetterRound, MARK_RANGES_MAX } from './letter-marks.ts';
+import { isStandIn, LetterMarks, type LetterRound, MARK_RANGES_MAX, standInFor } from './letter-marks.ts';
 import { OffsetRanges, sizeOf, spanOf, type ValuedRange } from './offset-ranges.ts';
 import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
 import { NO_TRAITS } from './share-traits.ts';
@@ -100,11 +100,12 @@ export class ShareState {
   }
 
   /** Whether the letter is still needed. That of a retried job may become its last copy, until the job is finished. */
-  needsLetter(letter: LetterRound): boolean {
+  needsLetter(letter: NamedLetter): boolean {
+    if (this.marks.handlingOf(standInFor(letter)) !== undefined) return false;
     const isLatest = letter.round + 1 === this.marks.roundOf(letter.offset);
     const how = this.marks.handlingOf(letter);
     if (how === 'retried') return isLatest && this.unfinished.overlaps(spanOf(letter.offset));
-    return how === undefined;
+    return how === undefined || how === 'resent';
   }
 
   loseLetters(count: number, atMs: number): void {

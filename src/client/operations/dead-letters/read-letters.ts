@@ -3,9 +3,10 @@ import { createHash } from 'node:crypto';
 import {
   DEAD_LETTER_HEADER,
   DEAD_LETTER_PREFIX,
+  hasCopy,
   LETTER_CLOCK_SKEW_MS,
+  letterOriginOf,
 } from '../../../kafka-protocol/dead-letter-headers.ts';
-import { contentChecksum } from '../../../kafka-protocol/jobs-api.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { textOf } from '../../bytes-as-text.ts';
 import { type Piece, type ReadRange, readPartitions } from '../../consumer/read-partitions.ts';
@@ -30,20 +31,16 @@ const READ_AHEAD = 1000;
 /** The letter without the broker's headers. Undefined for any record that is not a dead letter of this group. */
 export function letterOf(record: LogRecord, group: string): Letter | undefined {
   const header = (name: keyof typeof DEAD_LETTER_HEADER): string => letterHeader(record, name);
-  const topic = header('topic');
-  const partition = header('partition');
-  const offset = header('offset');
-  const round = header('round') || '0';
-  const place = `${topic} ${partition} ${offset} ${round} `;
-  if (header('group') !== group || !/^[\w.-]{1,249} \d{1,9} \d{1,15} \d{1,9} $/.test(place)) return undefined;
+  const named = letterOriginOf(record.headers);
+  if (named?.group !== group) return undefined;
+  const { topic, partition, offset, round } = named;
   const hash = createHash('sha256');
-  for (const part of [place, record.key, record.value]) hash.update(part ?? '');
-  const origin = { topic, partition: Number(partition), offset: Number(offset) };
+  for (const part of [`${topic} ${partition} ${offset} ${round} `, record.key, record.value]) hash.update(part ?? '');
   return {
     ...withOwnHeaders(record),
-    origin,
+    origin: { topic, partition, offset },
     identity: hash.digest('base64'),
-    round: Number(round),
+    round,
     attempts: /^\d{1,9}$/.test(header('deliveryCount')) ? Number(header('deliveryCount')) : null,
     reason: header('reason') || header('message') || null,
   };
@@ -53,15 +50,6 @@ export function letterOf(record: LogRecord, group: string): Letter | undefined {
 export function letterHeader({ headers }: LogRecord, name: keyof typeof DEAD_LETTER_HEADER): string {
   const value = headers.findLast(({ key }) => key === DEAD_LETTER_HEADER[name])?.value;
   return (value && textOf(value)) ?? '';
-}
-
-export function hasCopy({ key, value, headers }: Letter): boolean {
-  return key !== null || value !== null || headers.length > 0;
-}
-
-/** It is -1 if the letter has no copy of its record. */
-export function checksumOf(letter: Letter): number {
-  return hasCopy(letter) ? contentChecksum(letter) : -1;
 }
 
 /** Passes over deleted records, but throws for those that cannot be read now. */

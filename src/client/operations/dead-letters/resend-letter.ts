@@ -38,7 +38,7 @@ export async function resendLetter(client: KafkaClient, resend: Resend): Promise
   const { origin: job, identity } = letter;
   if (!jobGroup.positions.some((each) => nameOf(each) === nameOf(job))) return undefined;
   const isDiscarded = (await checkLetters(client, group, [letter])).get(letter) === 'discarded';
-  if (isDiscarded && jobGroup.featureLevel >= LEVEL.keptJobs) await reopenLetters(client, group, [letter]);
+  if (isDiscarded && jobGroup.featureLevel >= LEVEL.copiedLetters) await reopenLetters(client, group, [letter]);
   const request = { how: 'resent', selection: { identity }, isDryRun: false, signal } as const;
   const { jobs, copies, problems } = await handleDeadJobs(client, jobGroup, request);
   if (jobs > 0) return { group, job, isCopy: copies > 0 };

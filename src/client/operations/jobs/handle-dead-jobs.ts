@@ -1,4 +1,6 @@
 /** Retries, resends or discards dead jobs. Each is marked once, so the same call can be repeated, or run twice at a time. */
+
+import { hasCopy } from '../../../kafka-protocol/dead-letter-headers.ts';
 import type { MarkOutcome, MarkRejection } from '../../../kafka-protocol/jobs-api.ts';
 import { counted } from '../../../std/counted.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
@@ -6,7 +8,7 @@ import { messageOf } from '../../../std/message-of.ts';
 import { shareSettings } from '../../admin/share-settings.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { partitionsOf, type TopicPartition } from '../../topic-partition.ts';
-import { hasCopy, type Letter, LOOK_BACK } from '../dead-letters/read-letters.ts';
+import { type Letter, LOOK_BACK } from '../dead-letters/read-letters.ts';
 import { adoptResendGroup } from './adopt-resend-group.ts';
 import type { JobGroup } from './ask-jobs.ts';
 import { type Found, findDeadJobs, type Selection } from './dead-jobs.ts';
@@ -37,7 +39,7 @@ const REJECTIONS: Readonly<Record<Rejection, string>> = {
   keyless: 'is gone from its topic, which is now compacted and takes no copy without a key',
   tooLarge: 'is gone from its topic, and its copy is too large for it. Raise its max.message.bytes',
   lost: 'is gone from its topic, and its dead letter has no copy. Discard it',
-  oldLevel: `can be resent only at feature level ${LEVEL.keptJobs}: flotilla cluster raise`,
+  oldLevel: `can be resent only at feature level ${LEVEL.copiedLetters}: flotilla cluster raise`,
 };
 
 export interface HandleRequest {
@@ -114,7 +116,7 @@ class Run {
 
   constructor(options: RunOptions) {
     this.#options = options;
-    this.#canCopy = options.jobGroup.featureLevel >= LEVEL.keptJobs;
+    this.#canCopy = options.jobGroup.featureLevel >= LEVEL.copiedLetters;
   }
 
   async handleAll(): Promise<void> {

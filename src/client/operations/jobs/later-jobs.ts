@@ -2,6 +2,8 @@
  * Finds the dead jobs of an ordered group that a later job of their key has overtaken, because a retry would undo it.
  * No index has the keys, so this reads each partition from its first such job on.
  */
+
+import { checksumOf, hasCopy } from '../../../kafka-protocol/dead-letter-headers.ts';
 import { contentChecksum } from '../../../kafka-protocol/jobs-api.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { runAtIn } from '../../../kafka-protocol/run-at-header.ts';
@@ -9,7 +11,7 @@ import { groupBy } from '../../../std/group-by.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { requireOffsets } from '../../list-offsets.ts';
 import { nameOf, type TopicPartition } from '../../topic-partition.ts';
-import { checksumOf, hasCopy, type Letter, readWhole } from '../dead-letters/read-letters.ts';
+import { type Letter, readWhole } from '../dead-letters/read-letters.ts';
 import { askJobs, type JobGroup } from './ask-jobs.ts';
 import { findDeadJobs } from './dead-jobs.ts';
 import { placeName } from './job.ts';

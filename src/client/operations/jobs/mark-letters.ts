@@ -1,4 +1,6 @@
 /** Checks and sets the marks of dead letters, which the leaders of their jobs' partitions keep. */
+
+import { checksumOf } from '../../../kafka-protocol/dead-letter-headers.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type Handling, JOBS_MAX, type MarkOutcome, type NamedLetter } from '../../../kafka-protocol/jobs-api.ts';
 import { groupBy } from '../../../std/group-by.ts';
@@ -6,7 +8,7 @@ import type { KafkaClient } from '../../kafka-client.ts';
 import { sizeOf } from '../../outgoing-record.ts';
 import { RequestError } from '../../request-error.ts';
 import { nameOf } from '../../topic-partition.ts';
-import { checksumOf, type Letter } from '../dead-letters/read-letters.ts';
+import { type Letter } from '../dead-letters/read-letters.ts';
 import { askJobs } from './ask-jobs.ts';
 
 /** A job is archived one commit after its letter can be read, or after a failover. */

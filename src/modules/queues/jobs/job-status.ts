@@ -42,7 +42,8 @@ export function isRetrying({ outcome, deliveries, details }: LastAttempt): boole
 
 /** Undefined if the job is due, or the topic ignores its time. */
 export function dueMsIfAhead(share: SharePartition, offset: number, runAtMs: number | undefined): number | undefined {
-  if (runAtMs === undefined || !share.scheduler?.mode.hasDelays) return undefined;
+  if (runAtMs === undefined || !share.scheduler?.mode.hasDelays || share.host.log.delays?.mode === 'false')
+    return undefined;
   const { dueMsOf, jobClockMs, stampMs } = share.host;
   const dueMs = dueMsOf({ offset, runAtMs });
   return dueMs > (Number.isFinite(jobClockMs()) ? jobClockMs() : stampMs()) ? dueMs : undefined;

@@ -50,7 +50,7 @@ async function handle(services: JobsServices, request: JobsRequest, context: Req
   const problem = problemOf(request);
   if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem };
   const { featureLevel, topics } = cluster.image;
-  const level = action === 'copy' || action === 'reopen' ? LEVEL.keptJobs : LEVEL.deadJobs;
+  const level = action === 'copy' || action === 'reopen' ? LEVEL.copiedLetters : LEVEL.deadJobs;
   if (featureLevel < level) {
     const errorMessage = needsLevel(
       level === LEVEL.deadJobs ? 'Access to single jobs' : 'A resend',
@@ -97,7 +97,7 @@ async function mark(
 ): Promise<Response> {
   const { action, groupId, topic, partition, letters, isDryRun } = request;
   const how = { copy: 'copied', reopen: 'reopened' }[action] ?? request.how;
-  const hasStandIns = cluster.image.featureLevel >= LEVEL.keptJobs;
+  const hasStandIns = cluster.image.featureLevel >= LEVEL.copiedLetters;
   const outcomes = await marker.change(share, { ...request, hasStandIns });
   if (outcomes === undefined) return TRY_AGAIN;
   const offsets = letters.filter((_, at) => outcomes[at] === 'accepted').map(({ offset }) => offset);

@@ -1,7 +1,7 @@
 /** What the leader of a dead-letter topic asks of the partitions that its letters came from. */
 import { definePeerService, emptyJson, json } from '../../../broker/calls/peer-service.ts';
 import { confirmed } from '../../../broker/handlers/partition-access.ts';
-import type { LetterRound } from '../../../broker/partition/shares/letter-marks.ts';
+import type { NamedLetter } from '../../../kafka-protocol/jobs-api.ts';
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import type { LedShares } from '../led-shares.ts';
@@ -17,7 +17,7 @@ export interface LetterSource {
 export const NEEDED_LETTERS = definePeerService({
   name: 'shares.neededLetters',
   since: LEVEL.keptJobs,
-  request: json<LetterSource & { readonly letters: readonly LetterRound[] }>(),
+  request: json<LetterSource & { readonly letters: readonly NamedLetter[] }>(),
   response: json<{ readonly needed?: readonly number[] }>(),
 });
 

@@ -2,7 +2,8 @@
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import type { PartitionLog } from '../../../broker/partition/partition-log.ts';
 import { scanRecords } from '../../../broker/partition/scan-records.ts';
-import { type LetterOrigin, letterOriginOf } from '../../../kafka-protocol/dead-letter-headers.ts';
+import { checksumOf, type LetterOrigin, letterOriginOf } from '../../../kafka-protocol/dead-letter-headers.ts';
+import type { NamedLetter } from '../../../kafka-protocol/jobs-api.ts';
 import { recordAt } from '../../../kafka-protocol/records.ts';
 import type { BrokerId } from '../../../std/brands.ts';
 import { entryOf } from '../../../std/entry-of.ts';
@@ -14,7 +15,7 @@ import { type LetterSource, LOST_LETTERS, NEEDED_LETTERS } from './letter-calls.
 
 const READ = { maxBytes: 512 * 1024, isolation: 'committed' } as const;
 
-interface Letter extends LetterOrigin {
+interface Letter extends LetterOrigin, NamedLetter {
   /** Its own offset. */
   readonly at: number;
 }
@@ -66,9 +67,11 @@ export class OpenLetters {
     if (this.#cluster.image.featureLevel < LEVEL.keptJobs) return yield { letters: [], to: range.to };
     for (let { from } = range; from < range.to && log.isReady; ) {
       const letters: Letter[] = [];
-      const scanned = await scanRecords(log, { from, to: range.to }, READ, (at, record, batch) => {
-        const origin = record && letterOriginOf(recordAt(batch, record).headers);
-        if (origin !== undefined) letters.push({ ...origin, at });
+      const scanned = await scanRecords(log, { from, to: range.to }, READ, (at, cursor, batch) => {
+        const record = cursor && recordAt(batch, cursor);
+        const origin = record && letterOriginOf(record.headers);
+        if (origin !== undefined)
+          letters.push({ ...origin, at, checksum: checksumOf(record!), timestamp: record!.timestamp });
         return true;
       });
       if (typeof scanned === 'string') return;
@@ -81,7 +84,8 @@ export class OpenLetters {
   async #openOf(letters: readonly Letter[]): Promise<Open> {
     const found = this.#find(letters[0]!);
     if (found === undefined) return { letters: [], isCertain: true };
-    const request = { ...found.source, letters: letters.map(({ offset, round }) => ({ offset, round })) };
+    const named = letters.map(({ offset, round, checksum, timestamp }) => ({ offset, round, checksum, timestamp }));
+    const request = { ...found.source, letters: named };
     const response =
       found.leader === undefined
         ? undefined
