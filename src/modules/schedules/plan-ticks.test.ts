@@ -1,7 +1,9 @@
+import { Cron } from 'croner';
 import { expect, test } from 'vitest';
 import { NEVER, type Schedule, type Timing } from '../../broker/partition/jobs/schedule.ts';
-import { tickAfter, timingProblem } from './next-tick.ts';
+import { tickAfter } from './next-tick.ts';
 import { planTicks } from './plan-ticks.ts';
+import { timingProblem } from './timing-problem.ts';
 
 const NOW_MS = Date.parse('2027-03-01T12:00:00Z');
 const HOURLY = { everyMs: 3_600_000, cron: '', timeZone: '' };
@@ -26,6 +28,9 @@ test.each([
     '10-30T23:30',
     ['10-31T00:00', '10-31T01:00', '10-31T02:00'],
   ],
+  ['a listed time that spring skips runs too', '0 2,14 * * *', '03-27T13:00', ['03-28T01:00', '03-28T12:00']],
+  ['a listed time that autumn repeats runs once', '0 2,14 * * *', '10-30T13:00', ['10-31T00:00', '10-31T13:00']],
+  ['a step of hours is a wildcard', '0 */2 * * *', '03-27T22:00', ['03-27T23:00', '03-28T02:00']],
   ['a step may start at a number', '5/30 * * * *', '06-01T00:00', ['06-01T00:05', '06-01T00:35']],
 ])('in Berlin, %s', (_, expression, from, expected) => {
   let atMs = Date.parse(`2027-${from}Z`);
@@ -36,7 +41,54 @@ test.each([
   expect(ticks).toEqual(expected);
 });
 
+test('a fixed time runs although its skipped hour ends at midnight', () => {
+  const tickMs = tickAfter(cron('30 23 * * *', 'America/Nuuk'), Date.parse('2027-03-27T12:00Z'));
+  expect(tickMs).toBe(Date.parse('2027-03-28T01:00Z'));
+});
+
 test.each([
+  ['Europe/Berlin', '03-28T01:00', '10-31T01:00'],
+  ['America/Santiago', '04-04T03:00', '09-05T04:00'],
+  ['Australia/Lord_Howe', '04-03T15:00', '10-02T15:30'],
+  ['Pacific/Chatham', '04-03T14:00', '09-25T14:00'],
+])('around the changes in %s, ticks are those that Croner finds with the zone', (timezone, ...changes) => {
+  const options = { timezone, fixedTimeRule: 'no-wildcard' } as const;
+  for (const expression of ['15 0,2,3,23 * * *', '0 2 * * *', '*/20 * * * *', '*/30 2 * * 0', '*/5 2 1 7 *', '@daily'])
+    for (const change of changes)
+      for (const minutes of [-2000, -61, -20, -0.01, 0, 10, 59, 61]) {
+        const nowMs = Date.parse(`2027-${change}Z`) + minutes * 60_000;
+        const expected = new Cron(expression, options).nextRun(new Date(nowMs));
+        expect(new Date(tickAfter(cron(expression, timezone), nowMs)), `${expression} ${nowMs}`).toEqual(expected);
+      }
+});
+
+test.each([
+  `0 0 0 ${Array.from({ length: 28 }, (_, at) => `${at + 1}W`)} * +SUN 2020-9999`,
+  // Only the hour that spring skips.
+  '* * 2 * 3 SUNL',
+])('the search for %s ends soon', (expression) => {
+  const before = process.cpuUsage();
+  expect(timingProblem(cron(expression), NOW_MS)).toContain('matches no time');
+  expect(process.cpuUsage(before).user / 1000).toBeLessThan(1000);
+});
+
+test('the rarest date is found', () => {
+  expect(tickAfter(cron('0 0 29 2 +MON', 'UTC'), Date.parse('2072-03-01'))).toBe(Date.parse('2112-02-29'));
+});
+
+test.each([
+  ['half an hour early', '30 13 * * *', '03-02T12:30'],
+  ['half an hour late', '30 12 * * *', '03-02T11:30'],
+  ['between two ticks', '30 * * * *', '03-01T12:30'],
+])('a tick that a leader with other zone rules planned %s runs once', (_, expression, next) => {
+  const { ticks } = plan([scheduleOf('a', cron(expression))], NOW_MS);
+  expect(ticks).toMatchObject([{ hasJob: true, nextMs: Date.parse(`2027-${next}Z`) }]);
+});
+
+test.each([
+  [cron('0 9 * * *', 'BST'), 'BST is ambiguous'],
+  [cron('0 9 * * 1/2'), 'needs a range'],
+  [cron('0 0 9 * * 2,MON/3'), 'needs a range'],
   [cron('61 * * * *'), 'must be a cron expression'],
   [cron('* * *'), 'must be a cron expression'],
   [cron('2030-01-01T00:00:00'), 'must be a cron expression'],
@@ -48,6 +100,11 @@ test.each([
 ])('the timing %j is rejected', (timing, problem) => {
   expect(timingProblem(timing, NOW_MS)).toContain(problem);
 });
+
+test.each([cron('0 9 * * 1-7/2', 'CET'), cron('0/5 9 * * */2', 'utc'), cron('@daily', 'Japan')])(
+  'the timing %j is accepted',
+  (timing) => expect(timingProblem(timing, NOW_MS)).toBeUndefined(),
+);
 
 test('an outage gives one job, and an interval keeps its rhythm', () => {
   const { ticks, records } = plan([scheduleOf('a', HOURLY)], NOW_MS + 5.5 * HOURLY.everyMs);

@@ -4,7 +4,7 @@ import { bytesOf, type Schedule, type Timing } from '../../broker/partition/jobs
 import { JOB_HEADER } from '../../kafka-protocol/job-headers.ts';
 import type { NewRecord } from '../../kafka-protocol/records.ts';
 import { messageOf } from '../../std/message-of.ts';
-import { tickAfter } from './next-tick.ts';
+import { tickAfter, tickAfterDue } from './next-tick.ts';
 
 /** A smaller step back of the clocks only makes the next tick late, so that no tick runs twice. */
 const SET_BACK_MS = 3_600_000;
@@ -45,7 +45,7 @@ export function planTicks(schedules: Iterable<Schedule>, { nowMs, stampMs, isWai
     const { definition, revision, lastOffset } = each;
     if (sizeBytes >= ROUND.bytesMax || next.evaluated >= ROUND.expressionsMax)
       return { ticks, records, restMs: nowMs, problem: next.problem };
-    const nextMs = next.after(definition, Math.min(each.nextMs, nowMs));
+    const nextMs = next.after(definition, each.nextMs);
     if (nextMs === undefined) continue;
     // While the last job waits, it stands for the ticks that follow. So an outage of the workers leaves no pile.
     const hasJob = each.nextMs <= nowMs && !isWaiting(lastOffset);
@@ -67,16 +67,18 @@ class NextTicks {
     this.#nowMs = nowMs;
   }
 
-  after(timing: Timing, lastMs: number): number | undefined {
-    if (timing.everyMs > 0) return tickAfter(timing, this.#nowMs, lastMs);
-    const key = `${timing.timeZone} ${timing.cron}`;
-    if (!this.#known.has(key)) this.#known.set(key, this.#evaluate(timing));
+  /** `tickMs` is ahead if the clocks were set back. */
+  after(timing: Timing, tickMs: number): number | undefined {
+    if (timing.everyMs > 0) return tickAfter(timing, this.#nowMs, Math.min(tickMs, this.#nowMs));
+    const key = `${tickMs} ${timing.timeZone} ${timing.cron}`;
+    if (!this.#known.has(key)) this.#known.set(key, this.#evaluate(timing, tickMs));
     return this.#known.get(key);
   }
 
-  #evaluate(timing: Timing): number | undefined {
+  #evaluate(timing: Timing, tickMs: number): number | undefined {
+    const nowMs = this.#nowMs;
     try {
-      const nextMs = tickAfter(timing, this.#nowMs);
+      const nextMs = tickMs <= nowMs ? tickAfterDue(timing, nowMs, tickMs) : tickAfter(timing, nowMs);
       this.evaluated++;
       return nextMs;
     } catch (error) {

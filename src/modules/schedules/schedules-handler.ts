@@ -23,7 +23,8 @@ import {
 } from '../../kafka-protocol/schedules-api.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import type { LedSchedules } from './led-schedules.ts';
-import { tickAfter, timingProblem } from './next-tick.ts';
+import { tickAfter } from './next-tick.ts';
+import { timingProblem } from './timing-problem.ts';
 
 const BYTES_MAX = { id: 256, schedule: 64 * 1024 };
 const FULL = `A topic can have ${SCHEDULES_MAX.count} schedules, with ${SCHEDULES_MAX.bytes} bytes in all. Remove some, or use another topic`;
