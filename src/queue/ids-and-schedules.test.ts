@@ -3,7 +3,7 @@ import { PATIENT, startCluster } from '../../test/support/testing-package.ts';
 import { until } from '../../test/support/until.ts';
 import type { Cluster } from '../testing/testing.d.cts';
 import type { Handler, Job, NewJob, NewSchedule } from './queue.d.cts';
-import { openQueue, RejectJobError, startWorker } from './queue.ts';
+import { openQueue, RejectJobError, RetryJobError, startWorker } from './queue.ts';
 
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000];
 let cluster: Cluster;
@@ -149,6 +149,18 @@ describe('a schedule', () => {
     await work(t, 'missed');
     await cluster.waitForLag('missed');
     expect(await valuesIn('missed')).toEqual([null]);
+  });
+
+  test('goes on while its last job is postponed', async (t) => {
+    const queue = await open(t, 'postponed');
+    const later = new RetryJobError('Too many requests', { delayMs: DAY_MS, countsAsAttempt: false });
+    await work(t, 'postponed', () => Promise.reject(later));
+    await queue.setSchedule({ id: 'sync', everyMs: HOUR_MS });
+    await cluster.advanceTime(HOUR_MS);
+    await until(async () => (await queue.counts('postponed')).retrying === 1);
+    expect(await queue.schedules()).toMatchObject([{ isWaiting: false }]);
+    await cluster.advanceTime(HOUR_MS);
+    expect(await valuesIn('postponed')).toHaveLength(2);
   });
 
   test('is replaced by a changed one, and ends when it is removed', async (t) => {

@@ -21,11 +21,14 @@ export class JobProgress {
     return false;
   }
 
-  /** Whether a job without a delay has yet to start. The offset -1 has no job. */
+  /**
+   * Whether a job without a delay has yet to start. The offset -1 has no job. A postponed job has got its delivery
+   * back, so only its delay shows that it has started.
+   */
   isWaiting(offset: number): boolean {
     if (this.isFinished(offset, undefined)) return false;
     return ![...this.#groups().values()].some(({ unfinished }) =>
-      unfinished.within(spanOf(offset)).some(({ value }) => value.deliveries > 0),
+      unfinished.within(spanOf(offset)).some(({ value }) => value.deliveries > 0 || value.details.delayMs > 0),
     );
   }
 }
