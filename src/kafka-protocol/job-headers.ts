@@ -6,4 +6,6 @@ export const JOB_HEADER = {
   schedule: 'flotilla-schedule',
   /** The time of that schedule's tick, in milliseconds since 1970. */
   tick: 'flotilla-tick',
+  /** The same for the schedule's previous job. Its first job lacks this header. */
+  previousTick: 'flotilla-previous-tick',
 } as const;

@@ -151,6 +151,21 @@ describe('a schedule', () => {
     expect(await valuesIn('missed')).toEqual([null]);
   });
 
+  test('tells each job the tick of the one before, across ticks without a job and a change', async (t) => {
+    const queue = await open(t, 'periods');
+    const { nextAt } = await queue.setSchedule({ id: 'bill', everyMs: HOUR_MS });
+    for (let left = 3; left > 0; left--) await cluster.advanceTime(HOUR_MS);
+    const seen = await work(t, 'periods');
+    await cluster.waitForLag('periods');
+    await queue.setSchedule({ id: 'bill', everyMs: HOUR_MS, value: 'changed' });
+    await cluster.advanceTime(HOUR_MS);
+    await until(() => seen.length === 2);
+    expect(seen.map(({ schedule }) => schedule)).toEqual([
+      { id: 'bill', previousTickAt: undefined, tickAt: nextAt },
+      { id: 'bill', previousTickAt: nextAt, tickAt: new Date(+nextAt! + 3 * HOUR_MS) },
+    ]);
+  });
+
   test('goes on while its last job is postponed', async (t) => {
     const queue = await open(t, 'postponed');
     const later = new RetryJobError('Too many requests', { delayMs: DAY_MS, countsAsAttempt: false });

@@ -187,10 +187,18 @@ function originOf(headers: LogRecord['headers']): Pick<Job, 'id' | 'schedule'> {
     const value = headers.findLast(({ key }) => key === name)?.value;
     return value ? Buffer.from(value).toString() : undefined;
   };
+  const date = (name: string): Date | undefined =>
+    text(name) === undefined ? undefined : new Date(Number(text(name)));
   const [id, schedule] = [text(JOB_HEADER.id), text(JOB_HEADER.schedule)];
   return {
     ...(id !== undefined && { id }),
-    ...(schedule !== undefined && { schedule: { id: schedule, tickAt: new Date(Number(text(JOB_HEADER.tick))) } }),
+    ...(schedule !== undefined && {
+      schedule: {
+        id: schedule,
+        tickAt: new Date(Number(text(JOB_HEADER.tick))),
+        previousTickAt: date(JOB_HEADER.previousTick),
+      },
+    }),
   };
 }
 

@@ -15,8 +15,8 @@ export interface Job {
   readonly headers: Record<string, Buffer | Buffer[] | undefined>;
   /** The id that the job was added with. */
   readonly id?: string | undefined;
-  /** The schedule that has added the job, and the time of its tick. After an outage, that is the first missed one. */
-  readonly schedule?: { readonly id: string; readonly tickAt: Date } | undefined;
+  /** The schedule that has added the job. */
+  readonly schedule?: JobSchedule | undefined;
   /** The first attempt has the number 1. */
   readonly attempt: number;
   /** If this attempt fails, the job is given up. */
@@ -169,6 +169,17 @@ export interface Queue extends AsyncDisposable {
   add(job: NewJob): Promise<StoredJob>;
   /** Waits for the calls so far, and disconnects. It may be called twice, and never rejects. */
   close(): Promise<void>;
+}
+
+export interface JobSchedule {
+  readonly id: string;
+  /** The time of the job's tick. After an outage, that is the first missed one. */
+  readonly tickAt: Date;
+  /**
+   * The `tickAt` of the schedule's previous job, or undefined for its first. The periods between the two have no gaps,
+   * even where ticks got no job.
+   */
+  readonly previousTickAt?: Date | undefined;
 }
 
 export interface NewSchedule {

@@ -493,7 +493,7 @@ export class Partition implements PartitionLog {
 
   /** Resolves with the result of apply, or with NOT_LEADER_OR_FOLLOWER if the change may be proposed again. */
   proposeJobChange(change: JobChange): Promise<ErrorCode> {
-    const hasRecords = change.kind === 'tick' && change.batch.length > 0;
+    const hasRecords = 'batch' in change && change.batch.length > 0;
     const command = encodeJobCommand(change, hasRecords ? (this.#nextTimeMs() ?? -1) : -1);
     return new Promise((resolve) => {
       const done = (outcome: ProposalOutcome): void =>

@@ -57,6 +57,7 @@ export class LedSchedules {
       timers: core.environment.timers,
       nowMs: () => this.nowMs,
       stampMs: () => core.time.stampNowMs(),
+      featureLevel: () => core.cluster.image.featureLevel,
       recordRefusal: this.#recordRefusal,
       didTick: (added, skipped) => {
         this.ticks.added += added;

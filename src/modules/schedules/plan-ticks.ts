@@ -88,11 +88,12 @@ class NextTicks {
   }
 }
 
-function jobOf({ definition: { id, value, headers }, nextMs }: Schedule, timestamp: number): NewRecord {
+function jobOf({ definition: { id, value, headers }, nextMs, lastTickMs }: Schedule, timestamp: number): NewRecord {
   const key = Buffer.from(id);
   const own = [
     { key: JOB_HEADER.schedule, value: key },
     { key: JOB_HEADER.tick, value: Buffer.from(`${nextMs}`) },
   ];
+  if (lastTickMs !== undefined) own.push({ key: JOB_HEADER.previousTick, value: Buffer.from(`${lastTickMs}`) });
   return { timestamp, key, value, headers: [...headers, ...own] };
 }

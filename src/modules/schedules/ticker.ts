@@ -3,6 +3,7 @@ import type { Partition } from '../../broker/partition/partition.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { planTicks } from './plan-ticks.ts';
 
 /** The upper bound lets a jump of the clocks take effect. */
@@ -13,6 +14,7 @@ export interface TickerHost {
   /** The job clock. It is -Infinity while it is unknown. */
   nowMs(): number;
   stampMs(): number;
+  featureLevel(): number;
   /** Why the cluster is rejecting writes, if it is. */
   recordRefusal(): string | undefined;
   didTick(added: number, skipped: number): void;
@@ -71,7 +73,8 @@ export class Ticker {
     this.problem = problem;
     if (ticks.length === 0) return restMs - nowMs;
     const batch = records.length === 0 ? new Uint8Array(0) : encodeRecordBatch(records);
-    const errorCode = await this.log.proposeJobChange({ kind: 'tick', nowMs, ticks, batch });
+    const kind = this.#host.featureLevel() >= LEVEL.keptJobs ? 'rememberedTick' : 'tick';
+    const errorCode = await this.log.proposeJobChange({ kind, nowMs, ticks, batch });
     if (errorCode === ErrorCode.NONE) this.#host.didTick(records.length, ticks.length - records.length);
     if (errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) return 0;
     this.problem = 'The partition does not take the jobs, as when its disks are full';

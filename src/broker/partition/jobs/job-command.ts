@@ -21,14 +21,22 @@ export interface Tick {
   readonly hasJob: boolean;
 }
 
+/** It does nothing if one of the schedules has changed. The batch is empty if no tick has a job. */
+interface Ticks {
+  readonly nowMs: number;
+  readonly ticks: readonly Tick[];
+  readonly batch: Uint8Array;
+}
+
 interface Bodies {
   /** Removes those rows of the range whose ids are free. */
   sweepIds: { readonly from: number; readonly to: number; readonly nowMs: number };
   /** A schedule whose timing stays the same keeps its next tick. */
   setSchedule: { readonly definition: ScheduleDefinition } & NextTick;
   removeSchedule: { readonly id: string };
-  /** It does nothing if one of the schedules has changed. The batch is empty if no tick has a job. */
-  tick: { readonly nowMs: number; readonly ticks: readonly Tick[]; readonly batch: Uint8Array };
+  tick: Ticks;
+  /** From feature level 18. A schedule also remembers the tick of its job. */
+  rememberedTick: Ticks;
 }
 
 export type JobChange = { [Kind in keyof Bodies]: { readonly kind: Kind } & Bodies[Kind] }[keyof Bodies];
@@ -37,18 +45,20 @@ export type JobCommand = { readonly kind: 'job'; readonly timeMs: number; readon
 
 const BATCH_WITH_IDS_KIND = 80;
 const FIRST_KIND = 81;
-const KINDS = ['sweepIds', 'setSchedule', 'removeSchedule', 'tick'] as const;
+const KINDS = ['sweepIds', 'setSchedule', 'removeSchedule', 'tick', 'rememberedTick'] as const;
+const TICKS = binary(
+  struct<Ticks>({
+    nowMs: int64,
+    ticks: list(struct<Tick>({ id: compactString, revision: int64, nextMs: int64, hasJob: bool })),
+    batch: remainingBytes,
+  }),
+);
 const BODIES: { readonly [Kind in keyof Bodies]: Codec<Bodies[Kind]> } = {
   sweepIds: binary(struct({ from: int32, to: int32, nowMs: int64 })),
   setSchedule: binary(struct({ definition: scheduleDefinition, nextMs: int64, plannedMs: int64 })),
   removeSchedule: binary(struct({ id: compactString })),
-  tick: binary(
-    struct({
-      nowMs: int64,
-      ticks: list(struct<Tick>({ id: compactString, revision: int64, nextMs: int64, hasJob: bool })),
-      batch: remainingBytes,
-    }),
-  ),
+  tick: TICKS,
+  rememberedTick: TICKS,
 };
 const IDS_HEAD = struct({ nowMs: int64, sizeMax: int32, isResuming: bool, length: int32 });
 

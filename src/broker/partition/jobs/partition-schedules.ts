@@ -1,6 +1,6 @@
 /** The schedules of a partition. One entry appends a tick's job and moves its schedule on, so no tick adds two. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import type { ScheduleChange, Tick } from './job-command.ts';
+import type { ScheduleChange } from './job-command.ts';
 import { bytesOf, isSameTiming, type Schedule } from './schedule.ts';
 
 export const SCHEDULES_MAX = { count: 10_000, bytes: 4 * 2 ** 20 };
@@ -29,9 +29,10 @@ export class PartitionSchedules {
       case 'removeSchedule':
         return this.#remove(change.id) ? ErrorCode.NONE : ErrorCode.RESOURCE_NOT_FOUND;
       case 'tick':
+      case 'rememberedTick':
         if (change.ticks.some((tick) => this.#byId.get(tick.id)?.revision !== tick.revision))
           return ErrorCode.INVALID_RECORD_STATE;
-        this.#tick(change.ticks, change.nowMs, revision, change.batch.length > 0 ? append(change.batch) : -1);
+        this.#tick(change, revision, change.batch.length > 0 ? append(change.batch) : -1);
         return ErrorCode.NONE;
     }
   }
@@ -44,15 +45,17 @@ export class PartitionSchedules {
       return ErrorCode.POLICY_VIOLATION;
     const next = known !== undefined && isSameTiming(known.definition, definition) ? known : { nextMs, plannedMs };
     this.#remove(definition.id);
-    this.#put({ ...next, definition, revision, lastOffset: known?.lastOffset ?? -1 });
+    this.#put({ ...next, definition, revision, lastOffset: known?.lastOffset ?? -1, lastTickMs: known?.lastTickMs });
     return ErrorCode.NONE;
   }
 
-  #tick(ticks: readonly Tick[], plannedMs: number, revision: number, baseOffset: number): void {
+  #tick(change: Extract<ScheduleChange, { ticks: unknown }>, revision: number, baseOffset: number): void {
     let offset = baseOffset;
-    for (const { id, nextMs, hasJob } of ticks) {
+    for (const { id, nextMs, hasJob } of change.ticks) {
       const known = this.#byId.get(id)!;
-      this.#byId.set(id, { ...known, nextMs, plannedMs, revision, lastOffset: hasJob ? offset++ : known.lastOffset });
+      const lastTickMs = change.kind === 'rememberedTick' ? known.nextMs : undefined;
+      const last = hasJob && { lastOffset: offset++, lastTickMs };
+      this.#byId.set(id, { ...known, nextMs, plannedMs: change.nowMs, revision, ...last });
     }
   }
 

@@ -30,6 +30,8 @@ export interface Schedule extends NextTick {
   readonly revision: number;
   /** The offset of its latest job, or -1. */
   readonly lastOffset: number;
+  /** The tick of that job. Below feature level 18 it is not stored. */
+  readonly lastTickMs?: number | undefined;
 }
 
 export const NEVER = Number.MAX_SAFE_INTEGER;
@@ -55,13 +57,25 @@ export const scheduleDefinition = struct<ScheduleDefinition>({
   headers: list(struct<RecordHeader>({ key: compactString, value: nullableBytes })),
 });
 
-export const schedule = struct<Schedule>({
+const SCHEDULE = struct<Omit<Schedule, 'lastTickMs'>>({
   definition: scheduleDefinition,
   nextMs: int64,
   plannedMs: int64,
   revision: int64,
   lastOffset: int64,
 });
+
+/** From feature level 18, the last job's tick follows if its offset is stored as -2 minus itself. */
+export const schedule: Layout<Schedule> = {
+  write(writer, { lastTickMs, ...rest }) {
+    SCHEDULE.write(writer, lastTickMs === undefined ? rest : { ...rest, lastOffset: -2 - rest.lastOffset });
+    if (lastTickMs !== undefined) writer.int64(lastTickMs);
+  },
+  read(reader) {
+    const read = SCHEDULE.read(reader);
+    return read.lastOffset >= -1 ? read : { ...read, lastOffset: -2 - read.lastOffset, lastTickMs: reader.int64() };
+  },
+};
 
 export function isSameTiming(some: Timing, other: Timing): boolean {
   return some.everyMs === other.everyMs && some.cron === other.cron && some.timeZone === other.timeZone;

@@ -67,7 +67,7 @@ export class IdOracle {
     if (command.kind === 'job' && result === ErrorCode.NONE) {
       const { change } = command;
       if (change.kind === 'sweepIds') this.coverage['queues.sweeps']!++;
-      if (change.kind === 'tick' && change.batch.length > 0) this.#ticked(recordsIn(change.batch)[0]!);
+      if ('batch' in change && change.batch.length > 0) this.#ticked(recordsIn(change.batch)[0]!);
     }
     if (command.kind !== 'batches' || command.ids === undefined) return;
     const { errorCode, baseOffset, isDuplicate, takenIds = [] } = (result as BatchResult[])[0]!;
@@ -105,6 +105,9 @@ export class IdOracle {
     const tickMs = Number(headerOf(record, JOB_HEADER.tick));
     if (this.#options.hasSteadyClocks && tickMs <= this.#lastTickMs)
       this.#fail(`The tick at ${tickMs} adds a second job`);
+    const hasPrevious = record.headers.some(({ key }) => key === JOB_HEADER.previousTick);
+    if (hasPrevious && Number(headerOf(record, JOB_HEADER.previousTick)) !== this.#lastTickMs)
+      this.#fail(`The job of the tick at ${tickMs} does not name the tick of the previous job`);
     this.#lastTickMs = tickMs;
     this.coverage['queues.ticks']!++;
   }

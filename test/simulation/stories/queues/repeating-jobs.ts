@@ -8,13 +8,15 @@ import { JOBS, QueueStage, STEP_MS } from './queue-stage.ts';
 
 const EVERY_MS = 5_000;
 
-/** Returns the numbers of the ticks that have run, from 0. */
-async function runSchedule({ cluster, oracle }: QueueStage): Promise<number[]> {
+/** Returns the numbers of the ticks that have run, from 0. `previous` gets those that their jobs name as the last. */
+async function runSchedule({ cluster, oracle }: QueueStage, previous: (number | undefined)[] = []): Promise<number[]> {
   const queue = await openJobs(cluster);
   const { nextAt } = await cluster.step(queue.setSchedule({ id: 'sync', everyMs: EVERY_MS }));
   const ticks: number[] = [];
+  const numberOf = (tickAt: Date | undefined) => tickAt && (+tickAt - +nextAt!) / EVERY_MS;
   const started = new WorkerProcess(cluster.client.options).start({ topic: JOBS, deadLetterTopic: false }, (job) => {
-    ticks[job.offset] = (+job.schedule!.tickAt - +nextAt!) / EVERY_MS;
+    ticks[job.offset] = numberOf(job.schedule!.tickAt)!;
+    previous[job.offset] = numberOf(job.schedule!.previousTickAt);
     oracle!.check(`${JOBS}-0`, job.offset, (ledger) => void ledger.send(job.offset, 'accept'));
   });
   await cluster.step(started);
@@ -47,7 +49,8 @@ export async function ticksThroughFailovers(seed: number): Promise<void> {
 
 export async function ticksAfterOutage(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
-  const ticks = await runSchedule(await QueueStage.form(cluster));
+  const previous: (number | undefined)[] = [];
+  const ticks = await runSchedule(await QueueStage.form(cluster), previous);
   await cluster.until(() => ticks.length === 1, STEP_MS, 'The schedule adds no job');
   await cluster.time.runFor(500);
   for (const node of cluster.nodes) node.crash(cluster.random, true);
@@ -63,6 +66,7 @@ export async function ticksAfterOutage(seed: number): Promise<void> {
   await cluster.until(() => ticks.length === 3, STEP_MS, 'The schedule has ended');
   expectSame('The first missed tick', ticks[1], 1);
   if (ticks[2]! < 6) throw new Violation(`Tick ${ticks[2]} runs too, though it was missed`);
+  expectSame('The previous ticks', previous.slice(1), [0, 1]);
 }
 
 /** Nobody runs the jobs, and doctor says so. */
