@@ -238,6 +238,8 @@ describe('a schedule', () => {
     [{ cron: '* * * * * * * *' }, 'must be a cron expression'],
     [{ cron: '@daily', timeZone: 'Berlin' }, 'must name a time zone'],
     [{ cron: '@daily', value: 'x'.repeat(70_000) }, 'at most 65536 bytes'],
+    [{ cron: '@daily', value: 'x'.repeat(5_000_000) }, 'at most 65536 bytes'],
+    [{ cron: '@daily', headers: { ['x'.repeat(40_000)]: '' } }, 'at most 32767 bytes'],
   ])('that is malformed gets a TypeError (%#)', async ([fields, message], t) => {
     const error = await (await open(t, 'malformed')).setSchedule({ id: 'a', ...fields } as NewSchedule).catch((e) => e);
     expect(error).toMatchObject({ name: 'TypeError', message: expect.stringContaining(message) });

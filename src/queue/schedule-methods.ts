@@ -7,6 +7,7 @@ import {
   type StoredSchedule,
   setSchedule,
 } from '../client/admin/schedules.ts';
+import { sizeProblem } from '../kafka-protocol/schedule-size.ts';
 import { EVERY_MS } from '../kafka-protocol/schedules-api.ts';
 import { isId } from './adding/job-id.ts';
 import { copyOf, headersOf, isA } from './adding/job-record.ts';
@@ -30,14 +31,21 @@ export function scheduleMethods(
   topic: string,
 ): Pick<OpenQueue, 'setSchedule' | 'schedules' | 'removeSchedule'> {
   const denied = needs(`Write on topic ${topic}`, [], 'queue');
+  const set = calls.method((client, id: string, definition: Definition) =>
+    setSchedule(client, topic, id, definition).catch(denied),
+  );
   return {
-    setSchedule: calls.method(async (client, schedule: NewSchedule, extra?: unknown) => {
+    async setSchedule(schedule: NewSchedule, extra?: unknown) {
       // BullMQ takes the timing and the data in further arguments. A number comes from `schedules.map(queue.setSchedule)`.
       if (typeof extra === 'object' && extra !== null)
         throw new TypeError("setSchedule takes one argument, such as { id, cron: '0 9 * * *', timeZone, value }");
+      // The schedule is copied before the call waits for its turn.
       const definition = definitionOf(schedule);
-      return scheduleOf(await setSchedule(client, topic, checkedId(schedule.id), definition).catch(denied));
-    }),
+      const id = checkedId(schedule.id);
+      const problem = sizeProblem({ id, ...definition });
+      if (problem !== undefined) throw new TypeError(problem);
+      return scheduleOf(await set(id, definition));
+    },
     schedules: calls.method(async (client) => (await listSchedules(client, topic).catch(denied)).map(scheduleOf)),
     removeSchedule: calls.method(async (client, id: string) =>
       removeSchedule(client, topic, checkedId(id)).catch(denied),

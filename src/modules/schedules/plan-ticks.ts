@@ -1,8 +1,9 @@
 /** Decides which schedules tick in one entry, and builds their jobs. */
 import type { Tick } from '../../broker/partition/jobs/job-command.ts';
-import { bytesOf, type Schedule, type Timing } from '../../broker/partition/jobs/schedule.ts';
+import type { Schedule, Timing } from '../../broker/partition/jobs/schedule.ts';
 import { JOB_HEADER } from '../../kafka-protocol/job-headers.ts';
 import type { NewRecord } from '../../kafka-protocol/records.ts';
+import { bytesOf } from '../../kafka-protocol/schedule-size.ts';
 import { messageOf } from '../../std/message-of.ts';
 import { tickAfter, tickAfterDue } from './next-tick.ts';
 

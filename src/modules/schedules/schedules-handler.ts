@@ -4,7 +4,6 @@ import { confirmed, ledPartition } from '../../broker/handlers/partition-access.
 import { type AnyHandler, defineHandler, type RequestContext } from '../../broker/network/dispatch.ts';
 import { SCHEDULES_MAX } from '../../broker/partition/jobs/partition-schedules.ts';
 import {
-  bytesOf,
   isSameDefinition,
   NEVER,
   type Schedule,
@@ -15,6 +14,7 @@ import { TOPIC } from '../../broker/security/rights.ts';
 import { shortened } from '../../broker/security/shortened.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { RUN_AT_HEADER } from '../../kafka-protocol/run-at-header.ts';
+import { sizeProblem } from '../../kafka-protocol/schedule-size.ts';
 import {
   SCHEDULE_ACTION,
   type SchedulesRequest,
@@ -26,7 +26,6 @@ import type { LedSchedules } from './led-schedules.ts';
 import { tickAfter } from './next-tick.ts';
 import { timingProblem } from './timing-problem.ts';
 
-const BYTES_MAX = { id: 256, schedule: 64 * 1024 };
 const FULL = `A topic can have ${SCHEDULES_MAX.count} schedules, with ${SCHEDULES_MAX.bytes} bytes in all. Remove some, or use another topic`;
 
 type Services = HandlerServices & { readonly schedules: LedSchedules };
@@ -102,13 +101,8 @@ async function set(services: Services, log: Partition, definition: ScheduleDefin
 }
 
 function contentProblem(definition: ScheduleDefinition): string | undefined {
-  const { id, headers } = definition;
-  if (id === '' || Buffer.byteLength(id) > BYTES_MAX.id)
-    return `The id of a schedule must have 1 to ${BYTES_MAX.id} bytes`;
-  if (bytesOf(definition) > BYTES_MAX.schedule)
-    return `A schedule must have at most ${BYTES_MAX.schedule} bytes. Let its value refer to larger data`;
-  if (headers.some(({ key }) => key === RUN_AT_HEADER)) return `A schedule cannot have the header ${RUN_AT_HEADER}`;
-  return undefined;
+  const hasDelay = definition.headers.some(({ key }) => key === RUN_AT_HEADER);
+  return hasDelay ? `A schedule cannot have the header ${RUN_AT_HEADER}` : sizeProblem(definition);
 }
 
 function described({ jobs }: Partition, schedules: readonly Schedule[]): SchedulesResponse {

@@ -1,7 +1,8 @@
 /** The schedules of a partition. One entry appends a tick's job and moves its schedule on, so no tick adds two. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { bytesOf } from '../../../kafka-protocol/schedule-size.ts';
 import type { ScheduleChange } from './job-command.ts';
-import { bytesOf, isSameTiming, type Schedule } from './schedule.ts';
+import { isSameTiming, type Schedule } from './schedule.ts';
 
 export const SCHEDULES_MAX = { count: 10_000, bytes: 4 * 2 ** 20 };
 

@@ -85,9 +85,3 @@ export function isSameDefinition(some: ScheduleDefinition, other: ScheduleDefini
   const { encode } = binary(scheduleDefinition);
   return Buffer.compare(encode(some), encode(other)) === 0;
 }
-
-/** What it counts against the limit. */
-export function bytesOf({ id, cron, timeZone, value, headers }: ScheduleDefinition): number {
-  const own = 64 + Buffer.byteLength(id + cron + timeZone) + (value?.length ?? 0);
-  return headers.reduce((sum, header) => sum + 16 + Buffer.byteLength(header.key) + (header.value?.length ?? 0), own);
-}
