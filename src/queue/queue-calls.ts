@@ -1,5 +1,6 @@
 /** Runs the methods of a queue that do not add jobs. */
 import type { KafkaClient } from '../client/kafka-client.ts';
+import { CallLine } from './call-line.ts';
 import type { ClientMachine } from './clients.ts';
 
 export class QueueCalls {
@@ -17,9 +18,10 @@ export class QueueCalls {
   method<Args extends unknown[], Result>(
     run: (client: KafkaClient, ...args: Args) => Promise<Result>,
   ): (...args: Args) => Promise<Result> {
+    const line = new CallLine();
     return async (...args) => {
       if (this.#isClosed) throw new Error('The queue is closed');
-      const call = run(this.#client, ...args);
+      const call = line.run(() => run(this.#client, ...args));
       const keepAlive = this.#machine.keepAlive?.();
       this.#running.add(call);
       try {

@@ -11,6 +11,8 @@ import { RequestMerger } from './request-merger.ts';
 
 /** This many connections are opened without waiting, and are kept while they are idle. */
 const SIZE = 4;
+/** Further connections would only add to the load of a busy broker. */
+const SIZE_MAX = 32;
 /** A request opens a further connection after a round in which none became free, or after the last round. */
 const WAIT = { roundMs: 400, roundsMax: 5 };
 /** A firewall may have silently dropped a connection that was idle for this long, and a new one is faster than a timeout. */
@@ -29,7 +31,11 @@ interface Idle {
 
 interface Waiter {
   timer?: TimerHandle;
+  /** How long it waits while the broker responds to no request. */
+  readonly timeoutMs: number;
+  readonly sinceMs: number;
   readonly resolve: (client: KafkaClient) => void;
+  readonly reject: (error: Error) => void;
 }
 
 export class BrokerPool {
@@ -43,6 +49,7 @@ export class BrokerPool {
   readonly #idle: Idle[] = [];
   readonly #waiters = new Set<Waiter>();
   #returns = 0;
+  #respondedMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   constructor(broker: Endpoint, newClient: () => KafkaClient, machine: PoolMachine) {
@@ -59,16 +66,18 @@ export class BrokerPool {
   /** Rejects the requests that run or wait. */
   close(): void {
     this.#isClosed = true;
-    for (const waiter of this.#waiters) this.#serve(waiter, this.#open());
+    for (const waiter of this.#waiters) this.#dismiss(waiter).reject(CLOSED_HERE);
     for (const client of this.#clients) client.close();
   }
 
   async #send<A extends AnyApi>(request: ClientRequest<A>, timeoutMs: number): Promise<DecodedResponseOf<A>> {
     if (this.#isClosed) throw CLOSED_HERE;
-    const client = await this.#borrow();
+    const client = await this.#borrow(timeoutMs);
     const askedMs = this.#machine.clock.wallMs();
     try {
-      return await client.askOnce(this.#broker, request, timeoutMs);
+      const response = await client.askOnce(this.#broker, request, timeoutMs);
+      this.#respondedMs = this.#machine.clock.monotonicMs();
+      return response;
     } catch (error) {
       // After a change of address, the idle connections are dead too, and each would cost another timeout.
       if (error === TIMED_OUT) this.#dropIdleSince(askedMs);
@@ -78,13 +87,13 @@ export class BrokerPool {
     }
   }
 
-  #borrow(): KafkaClient | Promise<KafkaClient> {
+  #borrow(timeoutMs: number): KafkaClient | Promise<KafkaClient> {
     this.#dropIdleSince(this.#machine.clock.wallMs() - IDLE_MS_MAX);
     const idle = this.#idle.pop();
     if (idle !== undefined) return idle.client;
     if (this.#clients.size < SIZE) return this.#open();
-    return new Promise((resolve) => {
-      const waiter: Waiter = { resolve };
+    return new Promise((resolve, reject) => {
+      const waiter: Waiter = { timeoutMs, sinceMs: this.#machine.clock.monotonicMs(), resolve, reject };
       this.#waiters.add(waiter);
       this.#wait(waiter, 1);
     });
@@ -94,23 +103,26 @@ export class BrokerPool {
   #wait(waiter: Waiter, round: number): void {
     const returns = this.#returns;
     waiter.timer = this.#machine.timers.after(WAIT.roundMs, () => {
-      if (this.#returns > returns && round < WAIT.roundsMax) this.#wait(waiter, round + 1);
-      else this.#serve(waiter, this.#open());
+      const isOnlyBusy = this.#returns > returns && round < WAIT.roundsMax;
+      const silentMs = this.#machine.clock.monotonicMs() - Math.max(waiter.sinceMs, this.#respondedMs);
+      if (!isOnlyBusy && this.#clients.size < SIZE_MAX) this.#dismiss(waiter).resolve(this.#open());
+      else if (silentMs >= waiter.timeoutMs) this.#dismiss(waiter).reject(TIMED_OUT);
+      else this.#wait(waiter, round + 1);
     });
   }
 
   #giveBack(client: KafkaClient): void {
     this.#returns++;
     const [waiter] = this.#waiters;
-    if (waiter !== undefined) this.#serve(waiter, client);
+    if (waiter !== undefined) this.#dismiss(waiter).resolve(client);
     else if (this.#idle.length < SIZE) this.#idle.push({ client, sinceMs: this.#machine.clock.wallMs() });
     else this.#drop(client);
   }
 
-  #serve(waiter: Waiter, client: KafkaClient): void {
+  #dismiss(waiter: Waiter): Waiter {
     this.#waiters.delete(waiter);
     waiter.timer?.cancel();
-    waiter.resolve(client);
+    return waiter;
   }
 
   #open(): KafkaClient {

@@ -44,7 +44,20 @@ describe('pooled connections', () => {
     expect(connections).toHaveLength(4);
   });
 
-  test('let no number of stuck requests hold up another for long, and shrink afterwards', async () => {
+  test('are limited in a long burst, whose requests do not time out while others get responses', async () => {
+    const { time, carrier, connections } = setUp();
+    const burst = Array.from({ length: 12_000 }, () => carrier.askOnce(BROKER, PROBE, 1000));
+    await time.settle(Promise.all(burst));
+    expect(connections).toHaveLength(32);
+  });
+
+  test('are limited if the broker is silent, and the waiting requests time out with the others', async () => {
+    const { time, carrier, connections } = setUp();
+    const errors = await time.settle(Promise.all(Array.from({ length: 500 }, () => hang(carrier))), 31_000);
+    expect([new Set(errors), connections.length]).toEqual([new Set([TIMED_OUT]), 32]);
+  });
+
+  test('let many stuck requests hold up no other for long, and shrink afterwards', async () => {
     const { time, carrier, openCount } = setUp();
     const stuck = Promise.all(Array.from({ length: 30 }, () => hang(carrier)));
     await time.settle(ask(carrier), 500);
