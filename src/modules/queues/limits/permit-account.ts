@@ -25,6 +25,7 @@ export class PermitAccount {
   }
 
   get hasNews(): boolean {
+    if (this.share.permits.hasRefund) return true;
     const { running, held, started } = this.#usage;
     return running !== this.#known?.running || held !== this.#known.held || started !== this.#known.started;
   }
@@ -65,6 +66,7 @@ export class PermitAccount {
       ...this.#usage,
       confirmed: this.#confirmed,
       wanted,
+      refunded: this.share.permits.takeRefund(),
     };
   }
 

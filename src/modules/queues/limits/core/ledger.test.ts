@@ -181,3 +181,19 @@ test('the stored size grows neither with the starts nor with the partitions, and
   ask(300, { started: 3000 }, { nowMs: 3000 });
   expect(ledger.version).toBe(version);
 });
+
+test.each([
+  { intervalMs: 3_600_000, permits: 2 },
+  { intervalMs: 10_000, permits: 0 },
+])('a refund in a window of $intervalMs ms frees $permits permits, however often it arrives', (expected) => {
+  const ledger = new Ledger(EMPTY, 0);
+  const limits = { rateMax: 5, intervalMs: expected.intervalMs, concurrency: NONE };
+  const report = (sequence: number, fields: Partial<PartitionReport>) => {
+    const reports = [{ ...IDLE, partition: 0, ...fields }];
+    const request = { groupId: 'g', broker: brokerId(1), sequence, slots: 5, reports };
+    return ledger.handle(request, { ...limits, nowMs: sequence, silenceMs: NONE, hasTopic: () => true }).permits[0];
+  };
+  expect(report(1, { wanted: 5 })).toBe(5);
+  for (const sequence of [2, 2]) report(sequence, { started: 5, refunded: 2 });
+  expect(report(3, { started: 5, wanted: 5 })).toBe(expected.permits);
+});

@@ -8,7 +8,7 @@ import type { BrokerId } from '../../../../std/brands.ts';
 import type { LedgerRow, StoredLedger } from '../../../groups/share/stored-ledger.ts';
 import { keyOf } from '../../share-sessions.ts';
 import { StartWindow } from './start-window.ts';
-import type { Grant, GroupLimits, PartitionReport, PermitRequest } from './types.ts';
+import { type Grant, type GroupLimits, type PartitionReport, type PermitRequest, REFUND } from './types.ts';
 import { WaitingLine } from './waiting-line.ts';
 
 /** The upper bound makes up for a lost nudge, and lets a change of the limits take effect. */
@@ -94,13 +94,14 @@ export class Ledger {
   }
 
   #record(report: PartitionReport, sequence: number, situation: Situation): void {
-    const { confirmed, wanted: _, ...reported } = report;
+    const { confirmed, wanted: _, refunded = 0, ...reported } = report;
     const row = { ...reported, sequence };
     const known = this.#rows.get(keyOf(row))?.row;
     const isContinued = known?.leaderEpoch === row.leaderEpoch && known.session === row.session;
     // Nobody will report what became of a predecessor's permits.
     const starts = isContinued ? row.started - known.started : row.started - confirmed + (known?.held ?? 0);
     this.#countStarts(starts, situation);
+    if (isContinued) this.#refund(refunded, situation);
     this.#rows.set(keyOf(row), { row, heardMs: situation.nowMs });
     const isSame = row.running === (known?.running ?? 0) && row.held === (known?.held ?? 0);
     if (!isSame || (isBusy(row) && !isContinued)) this.version++;
@@ -109,6 +110,13 @@ export class Ledger {
   #countStarts(count: number, { nowMs, rateMax, intervalMs }: Situation): void {
     if (count <= 0 || !Number.isFinite(rateMax)) return;
     this.#window.add(count, nowMs, intervalMs);
+    this.version++;
+  }
+
+  #refund(count: number, { nowMs, intervalMs }: Situation): void {
+    if (count <= 0 || intervalMs < REFUND.intervalMsMin) return;
+    this.#window.slide(nowMs, intervalMs);
+    this.#window.removeOldest(count);
     this.version++;
   }
 

@@ -23,6 +23,17 @@ export class StartWindow {
     else Object.assign(last, { atMs: nowMs, count: last.count + count });
   }
 
+  /** The later entries of the refunded starts then stand for these, so no start leaves the window early. */
+  removeOldest(count: number): void {
+    let left = count;
+    for (const bucket of this.#buckets) {
+      const removed = Math.min(left, bucket.count);
+      bucket.count -= removed;
+      left -= removed;
+    }
+    this.#buckets = this.#buckets.filter((bucket) => bucket.count > 0);
+  }
+
   slide(nowMs: number, intervalMs: number): void {
     this.#buckets = this.#buckets.filter(({ atMs }) => nowMs - atMs < intervalMs);
   }

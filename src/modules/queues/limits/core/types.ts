@@ -12,12 +12,17 @@ export interface GroupLimits {
 export const LIMIT_CONFIGS = { rate: 'share.rate.limit.records', concurrency: 'share.max.record.locks' } as const;
 export type LimitName = keyof typeof LIMIT_CONFIGS;
 
+/** A delivery is taken out of the window only if it is recent and the window is long, so that it is surely still there. */
+export const REFUND = { ageMsMax: 10_000, intervalMsMin: 60_000 };
+
 /** What a leader says about one partition. It replaces the partition's row, so it is safe to lose or repeat. */
 export interface PartitionReport extends Omit<LedgerRow, 'sequence'> {
   /** The value of `started` in the latest report that got a response. */
   readonly confirmed: number;
   /** How many more permits the waiting fetches could use. */
   readonly wanted: number;
+  /** How many of the counted starts were handed back without having started. No other report repeats them. */
+  readonly refunded?: number;
 }
 
 export interface PermitRequest {
