@@ -21,7 +21,14 @@ const CLUSTER = { ...POINT, from: text, takesOver: flag };
  * By default the topic keeps its name, and comes from this cluster's own backup. A client without
  * `reportsRetentionPause` learns of the pause in `configsLeftOut`.
  */
-const TOPIC = { ...POINT, topic: text, as: optional(text), from: optional(text), reportsRetentionPause: flag };
+const TOPIC = {
+  ...POINT,
+  topic: text,
+  as: optional(text),
+  from: optional(text),
+  reportsRetentionPause: flag,
+  omitsGroups: flag,
+};
 
 export type ClusterRestoreRequest = OptionsOf<typeof CLUSTER>;
 export type TopicRestoreRequest = OptionsOf<typeof TOPIC>;
@@ -98,6 +105,8 @@ interface TopicContent extends Content {
   readonly configsAdded?: readonly { readonly name: string; readonly value: string }[];
   /** Older brokers do not send it. */
   readonly schemas?: RestoredSchemas;
+  /** Absent in a dry run, with `omitsGroups`, and below feature level 18. */
+  readonly groups?: CopiedGroups | undefined;
 }
 
 export interface RestoredSchemas {
@@ -182,6 +191,13 @@ export interface GroupPositions {
     readonly leaderEpoch: number;
     readonly metadata: string;
   }[];
+}
+
+export interface CopiedGroups {
+  readonly copied: number;
+  /** Below feature level 18, the groups that were skipped because they have members. */
+  readonly running: readonly string[];
+  readonly problems: readonly string[];
 }
 
 export interface GroupPositionsPart {

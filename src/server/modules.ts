@@ -36,7 +36,7 @@ export function createModules(
     queuesModule(core, groups.coordinator, recordRefusal),
     jobIdsModule(core),
     schedulesModule(core, recordRefusal),
-    restoreModule(core, openStore, remote),
+    restoreModule(core, openStore, remote, groups.coordinator),
     registry,
     lakeModule(core, createExports, { recordRefusal, registry: registry.client }),
     remoteModule(core, openStore, remote),

@@ -121,8 +121,8 @@ test('a topic is restored beside the others, byte for byte, and groups resume fr
   expect(started.map(({ topic }) => topic)).toEqual(['orders', 'payments-copy']);
   const note = { name: 'confirmation', reason: expect.stringMatching(/topics confirm-retention payments-copy$/) };
   expect(started[1]).toMatchObject({ configsLeftOut: [note] });
-  const groups = { copied: 1, running: [], problems: [] };
-  expect(await flotilla('restore', '--topic', 'orders', '--groups')).toMatchObject({ isRepeat: true, groups });
+  expect(started[0]).toMatchObject({ groups: { copied: 1, running: [], problems: [] } });
+  expect(await flotilla('restore', '--topic', 'orders')).toMatchObject({ isRepeat: true });
   expect((await stored('orders')).map(({ checksum }) => checksum)).toEqual(before.map(({ checksum }) => checksum));
   const restored = image().topics.get('orders')!;
   expect(restored.configs).toEqual(new Map([['retention.ms', '600000']]));
@@ -167,6 +167,42 @@ test('a deleted topic is listed with the command that fully restores it, however
     before.map(({ checksum }) => checksum),
   );
   expect(cluster.failures).toEqual([]);
+}, 60_000);
+
+test('a consumer that runs during the restore gets its backlog, unless the offsets are left out', async (t) => {
+  await Promise.all(['refunds', 'other'].map(createTopic));
+  await send('refunds', 20);
+  const partitions = [0, 1].map((partition) => ({ partition, offset: '7' }));
+  await admin.setOffsets({ groupId: 'running', topic: 'refunds', partitions });
+  await flotilla('backup', 'now');
+  const consumer = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING }).consumer({
+    groupId: 'running',
+    maxWaitTimeInMs: 100,
+  });
+  t.onTestFinished(() => consumer.disconnect());
+  await consumer.subscribe({ topic: 'other' });
+  await consumer.run({ eachMessage: async () => {} });
+  await admin.deleteTopics({ topics: ['refunds'] });
+  const offsetsIn = async (topic: string) =>
+    (await admin.fetchOffsets({ groupId: 'running', topics: [topic] }))[0]!.partitions.map(({ offset }) => offset);
+
+  // The command that started the restore is gone before it could do anything else.
+  await startRestore('refunds', 'refunds');
+  await stored('refunds');
+  expect(await offsetsIn('refunds')).toEqual(['7', '7']);
+  await flotilla('backup', 'now');
+  await flotilla('restore', '--topic', 'refunds', '--as', 'refunds-bare', '--no-groups');
+  expect(await offsetsIn('refunds-bare')).toEqual(['-1', '-1']);
+}, 60_000);
+
+test('the restore does not guess which of two deleted topics with one name is meant', async () => {
+  for (const count of [10, 1]) {
+    await createTopic('twice');
+    await send('twice', count);
+    await admin.deleteTopics({ topics: ['twice'] });
+    await flotilla('backup', 'now');
+  }
+  await expect(flotilla('restore', '--topic', 'twice')).rejects.toThrow('several topics named twice');
 }, 60_000);
 
 test('a topic whose subject was deleted permanently is restored with its schema', async () => {

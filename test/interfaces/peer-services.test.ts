@@ -30,6 +30,7 @@ import { FINDS } from '../../src/modules/remote/remote-storage.ts';
 import { SEES_POINT } from '../../src/modules/restore/backup-access.ts';
 import { SKIP } from '../../src/modules/restore/restore-damage.ts';
 import { LEFT } from '../../src/modules/restore/restore-progress.ts';
+import { RESTORE_OFFSETS } from '../../src/modules/restore/restored-offsets.ts';
 import { VETO } from '../../src/modules/transactions/commit-vetoes.ts';
 import { ABORT } from '../../src/modules/transactions/forced-aborts.ts';
 import * as orphans from '../../src/modules/transactions/orphaned-transactions.ts';
@@ -228,6 +229,14 @@ golden(
   LEFT,
   [{ index: 9, topicId: 't' }, '{"index":9,"topicId":"t"}'],
   [{ replicas: 2, copying: 1 }, '{"replicas":2,"copying":1}'],
+);
+golden(
+  RESTORE_OFFSETS,
+  [
+    { topic: { name: 'a', topicId: 't' }, positions: { group: 'g', offsets: [] } },
+    '{"topic":{"name":"a","topicId":"t"},"positions":{"group":"g","offsets":[]}}',
+  ],
+  [{ errorCode: 0 }, '{"errorCode":0}'],
 );
 
 golden(

@@ -1,19 +1,12 @@
-/** Copies the committed offsets of consumer groups from the backup to a restored topic. */
+/** Copies the committed offsets of consumer groups to a restored topic. From feature level 18, the brokers do that. */
 
 import pMap from 'p-map';
-import type { GroupPositions, GroupPositionsPart } from '../../admin-api/restore.ts';
+import type { CopiedGroups, GroupPositions, GroupPositionsPart } from '../../admin-api/restore.ts';
 import { RESTORE } from '../../admin-api/restore.ts';
 import { commitOffsets, committedOffsets, GroupHasMembersError } from '../../client/admin/group-positions.ts';
 import { runCommand } from '../../client/admin/run-command.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { nameOf } from '../../client/topic-partition.ts';
-
-export interface CopiedGroups {
-  readonly copied: number;
-  /** Groups that were skipped, because their members would overwrite the offsets. */
-  readonly running: readonly string[];
-  readonly problems: readonly string[];
-}
 
 const CALLS_MAX = 8;
 
@@ -38,8 +31,7 @@ export async function copyGroups(
   let copied = 0;
   const copy = async (next: GroupPositions): Promise<void> => {
     try {
-      await copyGroup(client, topic, next);
-      copied++;
+      if (await copyGroup(client, topic, next)) copied++;
     } catch (error) {
       if (error instanceof GroupHasMembersError) running.push(next.group);
       else problems.push((error as Error).message);
@@ -49,9 +41,10 @@ export async function copyGroups(
   return { copied, running: running.sort(), problems };
 }
 
-/** Keeps any offset that the group has already committed for the restored topic. */
-async function copyGroup(client: KafkaClient, topic: string, { group, offsets }: GroupPositions): Promise<void> {
+/** Keeps any offset that the group has already committed for the restored topic. False if it has all. */
+async function copyGroup(client: KafkaClient, topic: string, { group, offsets }: GroupPositions): Promise<boolean> {
   const committed = new Set((await committedOffsets(client, group)).map(nameOf));
   const missing = offsets.map((offset) => ({ ...offset, topic })).filter((offset) => !committed.has(nameOf(offset)));
   await commitOffsets(client, group, missing);
+  return missing.length > 0;
 }

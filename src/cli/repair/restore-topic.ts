@@ -1,15 +1,17 @@
 /** `flotilla restore --topic`: restores one topic into a running cluster. */
 
-import type { FoundTopic, RestoredSchemas, TopicRestoreRequest } from '../../admin-api/restore.ts';
+import type { CopiedGroups, FoundTopic, RestoredSchemas, TopicRestoreRequest } from '../../admin-api/restore.ts';
 import { RESTORE } from '../../admin-api/restore.ts';
 import { runCommand } from '../../client/admin/run-command.ts';
+import { readFeatureLevel } from '../../client/feature-level.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import { counted } from '../../std/counted.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { print, printable, progress, seconds, style } from '../terminal.ts';
 import { untilRestored } from './await-restore.ts';
-import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
+import { copyGroups, readGroups } from './copy-groups.ts';
 import { printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
 import { restoreRisks } from './restore-risks.ts';
@@ -23,7 +25,7 @@ export interface RestoreTopicOptions {
   readonly asOf?: number;
   readonly point?: number;
   readonly replicationFactor?: number;
-  readonly groups: boolean;
+  readonly groups?: boolean;
   readonly skipDamaged: boolean;
   readonly assumeCommitted?: true;
   readonly strict?: true;
@@ -46,7 +48,9 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
     skipDamaged,
     assumeCommitted,
     reportsRetentionPause: true,
+    omitsGroups: options.groups === false,
   };
+  const isLeftToClient = !request.omitsGroups && !dryRun && (await readFeatureLevel(client)).before < LEVEL.keptJobs;
   if (!json) progress('Checking the backup');
   const found = options.strict
     ? await startStrictly(client, request, dryRun)
@@ -58,10 +62,11 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   if (!json && (found.isRetentionPaused || !found.isRepeat))
     print(style('yellow', retentionNote(found.isRetentionPaused, found.topic)));
   // Read the offsets first, because the recovery point may expire later.
-  const positions = options.groups && !dryRun ? await readGroups(client, found.topic) : undefined;
+  const positions = isLeftToClient ? await readGroups(client, found.topic) : undefined;
   const skipped = dryRun ? [] : await untilRestored(client, options, found.topic);
   const holes = [...(found.isRepeat ? [] : found.holes), ...skipped];
-  const groups = positions && (await copyGroups(client, found.topic, positions));
+  const copiedByBrokers = found.isRepeat ? undefined : found.groups;
+  const groups = copiedByBrokers ?? (positions && (await copyGroups(client, found.topic, positions)));
   const tookMs = nodeClock.monotonicMs() - beganMs;
   if (json) return print(JSON.stringify({ ...found, holes, isRestored: !dryRun, groups, tookMs: Math.round(tookMs) }));
   if (dryRun && found.isRepeat) return print('Dry run: nothing was checked or changed');
@@ -145,7 +150,7 @@ function sayGroups({ copied, running, problems }: CopiedGroups): void {
     print(
       style(
         'yellow',
-        `Skipped groups that have members: ${printable(running.join(', '))}. Stop their consumers, and run this command again`,
+        `Skipped groups that have members: ${printable(running.join(', '))}. They may have skipped records. Stop their consumers, and set their offsets with: flotilla groups reset-offsets`,
       ),
     );
   }

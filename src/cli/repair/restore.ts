@@ -19,7 +19,7 @@ interface Options extends ConnectionOptions {
   readonly from?: string;
   readonly topic?: string;
   readonly as?: string;
-  readonly groups: boolean;
+  readonly groups?: boolean;
   readonly cluster?: string;
   readonly asOf?: number;
   readonly point?: number;
@@ -44,7 +44,8 @@ export function addRestoreCommand(program: Command): void {
     )
     .option('--topic <TOPIC>', 'restore only this topic; the cluster need not be empty')
     .option('--as <NAME>', 'with --topic: restore under this name')
-    .option('--groups', 'with --topic: also restore committed offsets', false)
+    .option('--groups', 'with --topic: restore the committed offsets of consumer groups (default)')
+    .option('--no-groups', 'with --topic: restore no committed offsets')
     .option('--strict', 'with --topic: restore nothing if the recovery point is partial or a schema would be left out')
     .option('--cluster <ID>', 'id of the source cluster, if the location has several backups')
     .option(
@@ -85,7 +86,8 @@ export function addRestoreCommand(program: Command): void {
         if (options.assumeCommitted && !options.skipDamaged)
           throw new Error('--assume-committed requires --skip-damaged');
         if (topic !== undefined) return restoreTopic(client, { ...options, topic });
-        if (options.as !== undefined || options.groups) throw new Error('--as and --groups require --topic');
+        if (options.as !== undefined || options.groups !== undefined)
+          throw new Error('--as, --groups and --no-groups require --topic');
         if (options.strict) throw new Error('--strict requires --topic');
         if (from !== undefined) return restore(client, { ...options, from });
         throw new Error('Specify the backup location with --from, or a topic to restore with --topic');

@@ -46,6 +46,11 @@ export interface OffsetAnswer {
 const NO_TOPICS: ReadonlySet<string> = new Set();
 /** Limits the burst of proposals in one round. */
 const DROPPED_GROUPS_MAX = 200;
+const MEMBERS_CHANGED: readonly ErrorCode[] = [
+  ErrorCode.UNKNOWN_MEMBER_ID,
+  ErrorCode.ILLEGAL_GENERATION,
+  ErrorCode.STALE_MEMBER_EPOCH,
+];
 
 export class GroupOffsets {
   readonly #log: CoordinatorLog;
@@ -81,6 +86,32 @@ export class GroupOffsets {
       { kind: 'commitOffsets', groupId, generation, memberId, groupInstanceId, timestampMs, offsets },
       done,
     );
+  }
+
+  /**
+   * Commits those offsets of a restored topic that the group lacks, even if it has members. Apply takes such a group's
+   * commits only from a member, so this one is in the name of the first.
+   */
+  restore(groupId: string, offsets: CommitRequest['offsets'], done: (errorCode: ErrorCode) => void): void {
+    this.#log.confirmed((unavailable) => {
+      if (unavailable !== ErrorCode.NONE) return done(unavailable);
+      const committed = this.#state.offsets(groupId);
+      const missing = offsets.filter(
+        (each) => committed.get(each.topic)?.get(each.partition)?.topicId !== each.topicId,
+      );
+      if (missing.length === 0) return done(ErrorCode.NONE);
+      const commit = { groupId, ...this.#firstMemberOf(groupId), timestampMs: this.#commitStampMs(), offsets: missing };
+      this.#propose({ kind: 'commitOffsets', ...commit, groupInstanceId: null }, (errorCode) =>
+        done(MEMBERS_CHANGED.includes(errorCode) ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : errorCode),
+      );
+    });
+  }
+
+  #firstMemberOf(groupId: string): { memberId: string; generation: number } {
+    const [consumer] = this.#state.consumerState(groupId)?.members ?? [];
+    if (consumer !== undefined) return { memberId: consumer[0], generation: consumer[1].current.epoch };
+    const { members: [member] = [], generation = -1 } = this.#state.group(groupId) ?? {};
+    return member === undefined ? { memberId: '', generation: -1 } : { memberId: member.memberId, generation };
   }
 
   /** Stores offsets that take effect when the transaction commits. */

@@ -1,6 +1,7 @@
 import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { Pace } from '../../std/pace.ts';
+import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import type { RemoteStorage } from '../remote/remote-storage.ts';
 import { restoreFindings } from './restore-findings.ts';
 import { RestoreSource } from './restore-source.ts';
@@ -9,7 +10,12 @@ import { StalledReplicas } from './stalled-replicas.ts';
 import { UncopiedRecords } from './uncopied-records.ts';
 
 /** Restores a cluster or a topic from a backup. `remote` is this cluster's own backup, if it has one. */
-export function restoreModule(core: BrokerCore, openStore: OpenStore, remote: RemoteStorage | undefined): BrokerModule {
+export function restoreModule(
+  core: BrokerCore,
+  openStore: OpenStore,
+  remote: RemoteStorage | undefined,
+  groups: GroupCoordinator,
+): BrokerModule {
   const { config, environment, cluster } = core;
   const stalled = new StalledReplicas(() => core.partitions.replicas());
   const records = new UncopiedRecords({
@@ -27,6 +33,7 @@ export function restoreModule(core: BrokerCore, openStore: OpenStore, remote: Re
       const restores = new Restores({
         ...core,
         openStore,
+        groups,
         source,
         stalled,
         isBackedUp: (partitions) => remote === undefined || remote.backup?.hasWhole(partitions) === true,

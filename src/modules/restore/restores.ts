@@ -5,6 +5,7 @@ import { type ServedCommand, serve } from '../../admin-api/serve.ts';
 import { isController } from '../../broker/cluster/cluster.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
+import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { BackupAccess } from './backup-access.ts';
 import { ClusterRestore } from './cluster-restore.ts';
 import { RecordCopies } from './record-copies.ts';
@@ -12,11 +13,13 @@ import { RestoreDamage } from './restore-damage.ts';
 import type { RestoreParts } from './restore-parts.ts';
 import { RestoreProgress } from './restore-progress.ts';
 import type { RestoreSource } from './restore-source.ts';
+import { RestoredOffsets } from './restored-offsets.ts';
 import type { StalledReplicas } from './stalled-replicas.ts';
 import { TakeOver } from './take-over.ts';
 import { TopicRestore, type TopicRestoreOptions } from './topic-restore.ts';
 
 interface RestoresOptions extends BrokerCore, Pick<TopicRestoreOptions, 'openStore' | 'isBackedUp'> {
+  readonly groups: GroupCoordinator;
   readonly source: RestoreSource;
   readonly stalled: StalledReplicas;
 }
@@ -66,6 +69,7 @@ export class Restores {
       ...parts,
       random,
       config,
+      offsets: new RestoredOffsets(options, options.groups),
       ownBackup: config['remote.storage.url'],
       isBackedUp: options.isBackedUp,
     });

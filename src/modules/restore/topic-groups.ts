@@ -1,7 +1,7 @@
 /** Reads the committed offsets of a restored topic from its backup. */
 
 import type { GroupPositions, GroupPositionsPart } from '../../admin-api/restore.ts';
-import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic.ts';
+import type { TopicSource } from '../../broker/cluster/metadata/restored-topic.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
 import { restoredState } from '../../broker/partition/restored-partition.ts';
@@ -22,8 +22,9 @@ const OFFSETS_MIN = 10_000;
 /** `first` is the `next` of the previous response. */
 export async function readGroupPositions(
   openStore: OpenStore,
-  topic: { readonly topicId: string; readonly source: RestoredTopic },
+  topic: { readonly topicId: string; readonly source: TopicSource },
   first: number,
+  offsetsMin = OFFSETS_MIN,
 ): Promise<GroupPositionsPart> {
   const { origin, topicId } = topic.source;
   const { folder, point } = await openPoint(openStore, origin, topicHold(topic.topicId));
@@ -38,7 +39,7 @@ export async function readGroupPositions(
   const groups: GroupPositions[] = [];
   let count = 0;
   let next = first;
-  while (next < coordinators.length && count < OFFSETS_MIN) {
+  while (next < coordinators.length && count < offsetsMin) {
     const { state, logEndOffset } = coordinators[next++]!;
     const restored = restoredState(await folder.readPlace(state), logEndOffset, new ConsumerOffsetsExtension(), logs);
     const { extension } = decodePartitionState(restored);

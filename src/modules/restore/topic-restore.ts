@@ -4,7 +4,9 @@
  */
 
 import type {
+  CopiedGroups,
   FoundTopic,
+  GroupPositions,
   GroupPositionsPart,
   RestoredSchemas,
   RestoreStatus,
@@ -26,6 +28,7 @@ import {
 import { flotillaCommand } from '../../std/command-text.ts';
 import type { Random } from '../../std/environment.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
+import { messageOf } from '../../std/message-of.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPointOfTopic } from '../remote/backup/restorable-point.ts';
@@ -37,7 +40,9 @@ import { topicHold } from './hold-names.ts';
 import { inheritedConfigs, keptFutureTimestamps } from './inherited-configs.ts';
 import { partOfPoint } from './part-of-point.ts';
 import { pointMetadata } from './point-metadata.ts';
+import { refuseAmbiguousTopic } from './refuse-ambiguous-topic.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
+import type { RestoredOffsets } from './restored-offsets.ts';
 import { readGroupPositions } from './topic-groups.ts';
 import { planTopicSchemas } from './topic-schemas.ts';
 import { withSchemas } from './with-schemas.ts';
@@ -45,6 +50,7 @@ import { withSchemas } from './with-schemas.ts';
 export interface TopicRestoreOptions extends RestoreParts {
   readonly random: Random;
   readonly config: Pick<BrokerConfig, 'fileValues'>;
+  readonly offsets: Pick<RestoredOffsets, 'commit'>;
   /** remote.storage.url */
   readonly ownBackup: string | undefined;
   /** Whether this cluster's backup has all of these partitions. True if the cluster has no backup. */
@@ -86,7 +92,7 @@ export class TopicRestore {
     }
     if (isInternalTopic(request.topic)) {
       throw new Error(
-        `Topic ${request.topic} is internal: restore the whole cluster, or use --groups to restore a topic's committed offsets`,
+        `Topic ${request.topic} is internal: restore the whole cluster, or restore a topic, which brings its committed offsets`,
       );
     }
     const name = request.as ?? request.topic;
@@ -155,13 +161,35 @@ export class TopicRestore {
     refuseWithoutHold(isHeld, holes);
     try {
       // The schemas come first, because a retry does nothing once the topic exists.
-      const restored = { ...description, schemas: await restoreSchemas() };
-      await executeRestore(this.#options, { ...change, validateOnly: false });
+      const schemas = await restoreSchemas();
+      const restored = { ...description, schemas, groups: await this.#create(change, request) };
       log.info({ address, ...restored }, 'Restoring a topic from a backup: brokers are copying the records');
       return restored;
     } catch (error) {
       if (error instanceof RefusedError) await access.release(change.source.origin, topicHold(topicId));
       throw error;
+    }
+  }
+
+  /** Creates the topic, after its groups have got their offsets. */
+  async #create(change: RestoreTopicChange, { omitsGroups }: TopicRestoreRequest): Promise<CopiedGroups | undefined> {
+    const { controller, offsets } = this.#options;
+    const { name, topicId } = change.topic;
+    const hasGroups = !omitsGroups && controller.image.featureLevel >= LEVEL.keptJobs;
+    const groups = hasGroups ? await this.#savedGroups(change) : [];
+    const copied = await offsets.commit({ name, topicId }, groups);
+    await executeRestore(this.#options, { ...change, validateOnly: false });
+    // A concurrent attempt, which now fails, may have replaced the offsets with those of its own topic id.
+    await offsets.commit({ name, topicId }, groups).catch(() => undefined);
+    return hasGroups ? copied : undefined;
+  }
+
+  async #savedGroups({ topic: { topicId }, source }: RestoreTopicChange): Promise<readonly GroupPositions[]> {
+    try {
+      return (await readGroupPositions(this.#options.openStore, { topicId, source }, 0, Infinity)).groups;
+    } catch (error) {
+      const advice = 'Try again, choose an older recovery point with --as-of, or restore no offsets with --no-groups';
+      throw new RefusedError(`Cannot read the committed offsets: ${messageOf(error)}. ${advice}`);
     }
   }
 
@@ -237,7 +265,9 @@ export class TopicRestore {
       (wanted === undefined || wanted === origin.point) &&
       (asOfMs === undefined || origin.pointMs <= asOfMs);
     if (restored === undefined || !isMeant(restored)) {
-      throw new Error(`Topic ${name} already exists: choose another name with --as, or delete it first`);
+      throw new Error(
+        `Topic ${name} already exists: choose another name with --as, or stop its clients and delete it first`,
+      );
     }
     const { clusterId: source, point, pointMs } = restored.origin;
     return {
@@ -278,6 +308,8 @@ export class TopicRestore {
     );
     const { topics } = pointMetadata(point.metadata);
     const topic = topics.get(name)!;
+    const isChosen = asOfMs !== undefined || number !== undefined;
+    if (!isChosen && controller.image.topicById(topic.topicId) === undefined) await refuseAmbiguousTopic(folder, topic);
     return {
       address: trimmedAddress(address),
       whole: { folder, point },
