@@ -24,7 +24,8 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
-import { eraOf } from '../../std/term-era.ts';
+import { eraOf, TERMS_SKIPPED } from '../../std/term-era.ts';
+import type { RestoredFrom } from './export/topic-cursor.ts';
 
 const offsets = list(struct({ partition: int32, offset: int64 }));
 
@@ -105,6 +106,13 @@ export class TopicSource {
 
   nameOf(topicId: string): string | undefined {
     return this.#options.cluster.image.topicById(topicId)?.name;
+  }
+
+  restoredFrom(): RestoredFrom | undefined {
+    const restored = this.#options.cluster.image.restoredTopics.get(this.topicId);
+    if (restored === undefined) return undefined;
+    const { origin, topicId } = restored;
+    return { clusterId: origin.clusterId, topicId, lastEpoch: origin.seed.term - TERMS_SKIPPED };
   }
 
   /** Omits partitions whose leaders do not respond. */

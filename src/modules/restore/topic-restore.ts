@@ -20,6 +20,7 @@ import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic
 import { newTopicId } from '../../broker/cluster/metadata/topic-name.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { isInBackup } from '../../broker/config/topic-config.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
   CONSUMER_OFFSETS_TOPIC,
   isInternalTopic,
@@ -38,6 +39,7 @@ import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, importSchemas, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
 import { inheritedConfigs, keptFutureTimestamps } from './inherited-configs.ts';
+import { type LeftOutConfig, leftOutConfigs } from './left-out-configs.ts';
 import { partOfPoint } from './part-of-point.ts';
 import { pointMetadata } from './point-metadata.ts';
 import { refuseAmbiguousTopic } from './refuse-ambiguous-topic.ts';
@@ -57,12 +59,15 @@ export interface TopicRestoreOptions extends RestoreParts {
   isBackedUp(partitions: readonly PartitionId[]): boolean;
 }
 
+interface Restoring {
+  readonly address: string;
+  readonly point: Point;
+  readonly topic: TopicImage;
+  readonly name: string;
+  readonly replicationFactor: number;
+}
+
 const ANSWER_MS = 5_000;
-/** Why a config is not restored, as shown to the user. */
-const LEFT_OUT = {
-  'iceberg.enable': 'its table already has the records, and would get duplicates',
-  'remote.storage.enable': 'this cluster has no bucket (remote.storage.url)',
-} as const;
 
 export class TopicRestore {
   readonly #options: TopicRestoreOptions;
@@ -112,8 +117,8 @@ export class TopicRestore {
       ...keptFutureTimestamps(topic, image.featureLevel),
     ];
     const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
-    const change = this.#change({ address, point: found.point, topic: { ...topic, configs }, name, replicationFactor });
-    await executeRestore(this.#options, change);
+    const restoring = { address, point: found.point, topic: { ...topic, configs }, name, replicationFactor };
+    const { change, leftOut } = await this.#validChange(restoring);
     const { point: needed, holes } = await checkOrRepairPoint(
       { ...found, point: withRowsOf(found.point, decisions) },
       { environment, skipsDamaged, assumesCommitted: request.assumeCommitted, isCheck },
@@ -125,10 +130,9 @@ export class TopicRestore {
       address,
       await diskBytes({ ...found, point }, { replicationFactor, staysInBucket }),
     );
-    const leftOut = [...topic.configs.keys()].filter((config) => this.#isLeftOut(config));
     const isRetentionPaused = canPauseRetention(image);
     const configsLeftOut = [
-      ...leftOut.map((config) => ({ name: config, reason: LEFT_OUT[config as keyof typeof LEFT_OUT] })),
+      ...leftOut,
       ...(isRetentionPaused && request.reportsRetentionPause !== true ? [pauseNote(name)] : []),
     ];
     const decisionsId = captured.topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
@@ -320,17 +324,27 @@ export class TopicRestore {
     };
   }
 
-  #isLeftOut(config: string): boolean {
-    return config === 'iceberg.enable' || (config === 'remote.storage.enable' && this.#options.ownBackup === undefined);
+  /** An export that this cluster rejects, as when another topic has the table by now, does not hold up the records. */
+  async #validChange(
+    restoring: Restoring,
+    exportRefusal?: string,
+  ): Promise<{ readonly change: RestoreTopicChange; readonly leftOut: readonly LeftOutConfig[] }> {
+    const { controller, ownBackup } = this.#options;
+    const { point, topic, name } = restoring;
+    const isReturning = point.clusterId === controller.image.clusterId && name === topic.name;
+    const leftOut = leftOutConfigs(topic.configs, { isReturning, hasBucket: ownBackup !== undefined, exportRefusal });
+    const change = this.#change(restoring, leftOut);
+    try {
+      await executeRestore(this.#options, change);
+      return { change, leftOut };
+    } catch (error) {
+      const isConfig = error instanceof RefusedError && error.errorCode === ErrorCode.INVALID_CONFIG;
+      if (!isConfig || exportRefusal !== undefined) throw error;
+      return this.#validChange(restoring, error.message);
+    }
   }
 
-  #change(restoring: {
-    readonly address: string;
-    readonly point: Point;
-    readonly topic: TopicImage;
-    readonly name: string;
-    readonly replicationFactor: number;
-  }): RestoreTopicChange {
+  #change(restoring: Restoring, leftOut: readonly LeftOutConfig[]): RestoreTopicChange {
     const { address, point, topic, name, replicationFactor } = restoring;
     const { topicId, partitions, configs } = topic;
     const origin = originAt(this.#options, address, point);
@@ -344,7 +358,7 @@ export class TopicRestore {
         replicationFactor,
         assignments: [],
         configs: [...configs]
-          .filter(([config]) => !this.#isLeftOut(config))
+          .filter(([config]) => !leftOut.some((each) => each.name === config))
           .map(([config, value]) => ({ name: config, value })),
       },
       source: {

@@ -99,6 +99,7 @@ import { replacedColumn } from './replaced-column.ts';
 import { replacedWal } from './replaced-wal.ts';
 import { restoredCluster } from './restored-cluster.ts';
 import { restoredCompactedTopic } from './restored-compacted-topic.ts';
+import { restoredExport } from './restored-export.ts';
 import { restoredTieredTopic } from './restored-tiered-topic.ts';
 import { restoredTopic } from './restored-topic.ts';
 import { restoredTransactions } from './restored-transactions.ts';
@@ -249,6 +250,7 @@ export const STORIES = {
   restoredCluster,
   restoredCompactedTopic,
   restoredTieredTopic,
+  restoredExport,
   restoredTopic,
   restoredTransactions,
   restoredTwice,

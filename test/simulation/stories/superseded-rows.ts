@@ -98,7 +98,7 @@ export async function supersededRows(seed: number): Promise<void> {
 }
 
 /** Each value once, at its offset; undefined: that offset has no row. */
-async function untilRows(
+export async function untilRows(
   cluster: StoryCluster,
   lake: SimulatedLake,
   table: string,

@@ -3,9 +3,11 @@ import type { ExportWatermark, NextOffset, PartitionRange } from './export-water
 import { ownRows } from './exported-rows.ts';
 import type { PartitionPosition } from './topic-cursor.ts';
 
-/** The topic as it is after a take-over or a recovery. */
+/** The topic as it is after a take-over, a restore or a recovery. */
 export interface SurvivingTopic {
   readonly clusterId: string;
+  /** Only if a restore has given the topic a new id. */
+  readonly topicId?: string;
   readonly exporterId: string;
   /** By partition, the offset from which its records differ from the exported ones. */
   readonly ownSince: ReadonlyMap<number, number>;
@@ -24,7 +26,7 @@ export interface Succession {
 
 /** Rewinds a watermark to the records that the topic still has. */
 export function planSuccession(before: ExportWatermark, heir: SurvivingTopic): Succession {
-  const { clusterId, exporterId, ownSince, positions } = heir;
+  const { clusterId, topicId = before.topicId, exporterId, ownSince, positions } = heir;
   const first = new Map(before.first);
   const next = new Map<number, NextOffset>(before.next);
   const earlier = [...before.earlier];
@@ -57,6 +59,6 @@ export function planSuccession(before: ExportWatermark, heir: SurvivingTopic): S
     const end = Math.min(range.to, next.get(range.partition)?.offset ?? 0);
     return range.from < end ? [{ ...range, to: end }] : [];
   });
-  const changed = { clusterId, exporterId, completeUntilMs, first, next, lost, earlier, replayed: undefined };
+  const changed = { clusterId, topicId, exporterId, completeUntilMs, first, next, lost, earlier, replayed: undefined };
   return { before, after: { ...before, ...changed }, superseded };
 }

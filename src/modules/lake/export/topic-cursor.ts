@@ -18,6 +18,14 @@ export interface PartitionPosition {
   readonly exportedOffset?: number | undefined;
 }
 
+/** The original of a restored topic. */
+export interface RestoredFrom {
+  readonly clusterId: string;
+  readonly topicId: string;
+  /** Its highest leader epoch in the recovery point. */
+  readonly lastEpoch: number;
+}
+
 /** The exporter's view of a topic, whose partitions may be on any broker. */
 export interface RecordSource {
   readonly topic: string;
@@ -26,9 +34,11 @@ export interface RecordSource {
   exists(): Promise<boolean | undefined>;
   /** Undefined for a deleted topic. The answer is as recent as the last {@link exists}. */
   nameOf(topicId: string): string | undefined;
+  /** Undefined unless the topic was restored into a running cluster. */
+  restoredFrom?(): RestoredFrom | undefined;
   /** Omits partitions whose leaders do not respond. */
   positions(): Promise<readonly PartitionPosition[]>;
-  /** In a restored cluster, each partition's first offset that was written after the restore. */
+  /** After a restore, each partition's first offset that was written after the restore. */
   ownSince(): Promise<ReadonlyMap<number, number>>;
   /** For each reachable partition, the given offset, or a lower one from which a recovery lost the records. */
   keptUpTo(next: ReadonlyMap<number, NextOffset>): Promise<ReadonlyMap<number, number>>;

@@ -25,6 +25,7 @@ import {
   type ReplayedFile,
 } from './export-watermark.ts';
 import { earlierIn, exportedRows } from './exported-rows.ts';
+import { isOriginal } from './is-original.ts';
 import type { LiveFile } from './live-files.ts';
 import { lostByRecovery } from './lost-by-recovery.ts';
 import { planSuccession, type SurvivingTopic } from './plan-succession.ts';
@@ -172,8 +173,15 @@ export class TopicTables {
     const { source, encoder, clock, random, settings, readFiles } = this.#options;
     const table = await this.reconcile(positions);
     if (table === undefined) return undefined;
-    const identity = await this.newIdentity(table);
     const watermark = this.readWatermark(table);
+    if (watermark === undefined && table.watermark !== undefined && source.restoredFrom?.() !== undefined) {
+      const rewind = flotillaCommand('lake', 'rewind', { operand: source.topic }, '--to', 'earliest', '--yes');
+      throw new ExportError(
+        'foreign',
+        `${table.location} has rows that this restored topic cannot continue, and may get duplicates: set another iceberg.table, or run \`${rewind}\` to append all records`,
+      );
+    }
+    const identity = await this.newIdentity(table);
     if (watermark === undefined && positions.some(({ exportedOffset }) => exportedOffset !== undefined)) {
       this.forget();
       throw new ExportError(
@@ -209,7 +217,7 @@ export class TopicTables {
   }
 
   /**
-   * Finishes an interrupted replay, and handles a take-over or recovery. This must precede any new watermark, which
+   * Finishes an interrupted replay, and handles a take-over, restore or recovery. This must precede any new watermark, which
    * would erase their traces. Returns undefined if another exporter is active.
    */
   async reconcile(positions: readonly PartitionPosition[]): Promise<ExportTable | undefined> {
@@ -221,6 +229,7 @@ export class TopicTables {
     if (replayed !== undefined && replayed.file !== this.#justFinished) await this.finishReplay(replayed);
     this.#justFinished = undefined;
     if ((await this.#takeOver(table, positions)) === 'overtaken') return undefined;
+    if ((await this.#followRestore(table, positions)) === 'overtaken') return undefined;
     return (await this.#followRecovery(table, positions)) === 'overtaken' ? undefined : table;
   }
 
@@ -239,9 +248,7 @@ export class TopicTables {
   async #takeOver(table: ExportTable, positions: readonly PartitionPosition[]): Promise<AppendOutcome> {
     const before = this.#lostWatermark(table);
     if (before === undefined) return 'appended';
-    const ownSince = await this.#options.source.ownSince();
-    if (positions.some(({ partition }) => !ownSince.has(partition))) throw leaderless();
-    const heir = { positions, ownSince, earlier: earlierIn(before) };
+    const heir = { positions, ownSince: await this.#ownSince(positions), earlier: earlierIn(before) };
     // Rejects of lost records must not keep new records at the same offsets out of the table.
     if ((await this.#options.countRows('rejects')).rows > 0) {
       const { table: rejects } = await this.open('rejects');
@@ -250,6 +257,32 @@ export class TopicTables {
         return 'overtaken';
     }
     return this.#succeedIn('records', table, this.#lostWatermark(table), heir);
+  }
+
+  /** A restored topic continues the tables of its deleted original, without the rows of later records. */
+  async #followRestore(table: ExportTable, positions: readonly PartitionPosition[]): Promise<AppendOutcome> {
+    const { source, hasTable } = this.#options;
+    const original = source.restoredFrom?.();
+    const before = this.#readAnyWatermark(table);
+    if (original === undefined || before === undefined || !isOriginal(before, original)) return 'appended';
+    checkTopicExists(await source.exists());
+    if (source.nameOf(original.topicId) !== undefined) return 'appended';
+    const ownSince = await this.#ownSince(positions);
+    const heir = { topicId: source.topicId, positions, ownSince, earlier: earlierIn(before) };
+    if (await hasTable('rejects')) {
+      const { table: rejects } = await this.open('rejects');
+      await rejects.refresh();
+      const found = rejects.watermark && decodeWatermark(rejects.watermark);
+      const theirs = found?.topicId === original.topicId ? found : undefined;
+      if ((await this.#succeedIn('rejects', rejects, theirs, heir)) === 'overtaken') return 'overtaken';
+    }
+    return this.#succeedIn('records', table, before, heir);
+  }
+
+  async #ownSince(positions: readonly PartitionPosition[]): Promise<SurvivingTopic['ownSince']> {
+    const ownSince = await this.#options.source.ownSince();
+    if (positions.some(({ partition }) => !ownSince.has(partition))) throw leaderless();
+    return ownSince;
   }
 
   /** A recovery gives the offsets of lost records to new ones, so the rows of the lost ones leave the table. */
@@ -315,7 +348,7 @@ export class TopicTables {
       clusterId,
       exporterId: toHex(random.bytes(8)),
       // Rows of an earlier topic with the same name are never superseded.
-      ownSince: before.topicId === source.topicId ? heir.ownSince : new Map(),
+      ownSince: (heir.topicId ?? before.topicId) === source.topicId ? heir.ownSince : new Map(),
     });
     const rows = new SupersededRows({
       table,
