@@ -472,8 +472,8 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'supersededRows',
     file: 'src/modules/lake/topic-source.ts',
-    find: 'log.firstAbortedOffsetAt(restoredEnd - 1)',
-    replace: 'restoredEnd',
+    find: 'Math.max(log.logStartOffset, abortedFrom)',
+    replace: 'offset',
   },
   {
     name: 'abort-in-one-partition',

@@ -41,6 +41,7 @@ const TRANSACTIONS_VERSION = 2;
 const SHARES_VERSION = 4;
 const EXPIRED_VERSION = 6;
 const JOBS_VERSION = 7;
+const RESTORED_VERSION = 8;
 const NO_BYTES = new Uint8Array(0);
 /** The largest state stored inside a WAL frame. */
 const INLINE_BYTES_MAX = 2048;
@@ -70,6 +71,15 @@ export interface PartitionState {
   readonly tier: TierState;
   /** This replica has dropped the records below this offset before it has applied the entry that frees them. */
   readonly expiredTo?: number | undefined;
+  /** Only after a restore from a recovery point of feature level 18 or later. */
+  readonly restoredEnd?: RestoredEnd | undefined;
+}
+
+/** Where the restored records end. Retention and compaction can remove the log's own traces of that. */
+export interface RestoredEnd {
+  readonly offset: number;
+  /** The first offset of the transactions that the restore aborted. It is `offset` if there were none. */
+  readonly abortedFrom: number;
 }
 
 export interface CompactedLog {
@@ -167,9 +177,9 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
   for (const segment of state.segments) writeSegmentRow(writer, segment);
   writer.int32(state.extension.length);
   writer.raw(state.extension);
-  const { exportedOffset, compaction, transactions, shares, jobs, tier, expiredTo } = state;
+  const { exportedOffset, compaction, transactions, shares, jobs, tier, expiredTo, restoredEnd } = state;
   const isCompacted = compaction.to > 0;
-  const hasSections = transactions.length > 0 || shares.length > 0 || jobs !== undefined;
+  const hasSections = transactions.length > 0 || shares.length > 0 || jobs !== undefined || restoredEnd !== undefined;
   const hasMore = isCompacted || hasSections || !tier.isNone || expiredTo !== undefined;
   if (exportedOffset !== undefined || hasMore) writer.int64(exportedOffset ?? NOT_EXPORTED);
   if (isCompacted) writeCompacted(writer, state);
@@ -180,6 +190,11 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     writer.int64(expiredTo);
   }
   writeSection(writer, JOBS_VERSION, jobs ?? []);
+  if (restoredEnd !== undefined) {
+    writer.int8(RESTORED_VERSION);
+    writer.int64(restoredEnd.offset);
+    writer.int64(restoredEnd.abortedFrom);
+  }
   if (!tier.isNone) writer.raw(tier.encode());
   return Buffer.concat(writer.finish());
 }
@@ -205,6 +220,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
   const shares = nextVersion() === SHARES_VERSION ? readSection(reader) : NO_BYTES;
   const expired = nextVersion() === EXPIRED_VERSION ? readExpired(reader) : {};
   const jobs = nextVersion() === JOBS_VERSION ? { jobs: [readSection(reader)] } : {};
+  const restored = nextVersion() === RESTORED_VERSION ? readRestored(reader) : {};
   const tier = reader.remaining > 0 ? TierState.decode(reader.view(reader.remaining)) : TierState.NONE;
   return {
     logStartOffset,
@@ -222,6 +238,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
     tier,
     ...expired,
     ...jobs,
+    ...restored,
   };
 }
 
@@ -254,6 +271,11 @@ export function readSegmentRow(reader: ByteReader): SegmentDescription {
 function readExpired(reader: ByteReader): Pick<PartitionState, 'expiredTo'> {
   reader.int8();
   return { expiredTo: reader.int64() };
+}
+
+function readRestored(reader: ByteReader): Pick<PartitionState, 'restoredEnd'> {
+  reader.int8();
+  return { restoredEnd: { offset: reader.int64(), abortedFrom: reader.int64() } };
 }
 
 function writeSection(writer: ByteWriter, version: number, pieces: readonly Uint8Array[]): void {

@@ -60,6 +60,8 @@ export interface RestoredLogs {
   readonly timeMs: number;
   /** Drop producer state, because the target cluster uses the same ids for other producers. */
   readonly forgetsProducers: boolean;
+  /** The partitions store where their restored records end, which needs feature level 18. */
+  readonly storesEnd?: boolean;
   /** The open transactions to commit. All others are aborted. */
   readonly committed: CommittedTransactions;
   /** Exclusive; undefined if there is no such partition. */

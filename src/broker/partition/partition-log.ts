@@ -13,6 +13,7 @@ import type { GroupId, Offset, Term } from '../../std/brands.ts';
 import type { LongWork } from '../../std/long-work.ts';
 import type { PageOwner } from '../../std/page-owner.ts';
 import type { NamedClient } from '../limits/holders.ts';
+import type { RestoredEnd } from './partition-checkpoint.ts';
 import type { BatchContent } from './producers/batch-content.ts';
 import type { ColdWaiter } from './tier/cold-reader.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
@@ -164,6 +165,9 @@ export interface PartitionLog {
 
   /** The first offset of the earliest aborted transaction that was open at `offset`, or Infinity. May reject. */
   firstAbortedOffsetAt(offset: number): Promise<number>;
+
+  /** Undefined unless the partition was restored, from feature level 18 on. */
+  readonly restoredEnd?: RestoredEnd | undefined;
 
   describeProducers(): readonly ProducerDescription[];
   /** False with `cleanup.policy=compact`. */

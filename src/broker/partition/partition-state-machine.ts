@@ -134,6 +134,7 @@ export class PartitionStateMachine implements StateMachine {
   #term: Term = term(0);
   #timeMs = -1;
   #exportedOffset: number | undefined;
+  #restoredEnd: PartitionState['restoredEnd'];
   #compaction = NOT_COMPACTED;
   /** This replica's progress toward `#compaction`. */
   #compacted = NOTHING_COMPACTED;
@@ -221,6 +222,10 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   /** Records below this offset are exported to Iceberg. Undefined if none ever was. */
+  get restoredEnd(): PartitionState['restoredEnd'] {
+    return this.#restoredEnd;
+  }
+
   get exportedOffset(): number | undefined {
     return this.#exportedOffset;
   }
@@ -561,6 +566,7 @@ export class PartitionStateMachine implements StateMachine {
       jobs: this.#jobs.encode(),
       extension,
       exportedOffset: this.#exportedOffset,
+      restoredEnd: this.#restoredEnd,
       compaction: this.#compaction,
       compacted: NOTHING_COMPACTED,
       tier: this.#tier,
@@ -823,6 +829,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#extension?.restoreState(state.extension);
     this.#timeMs = state.timeMs;
     this.#exportedOffset = state.exportedOffset;
+    this.#restoredEnd = state.restoredEnd;
     this.#compaction = state.compaction;
     this.#compacted = state.compacted;
     this.#compacting = undefined;

@@ -462,6 +462,10 @@ export class Partition implements PartitionLog {
     })).filter(({ number }) => number !== 0);
   }
 
+  get restoredEnd(): PartitionLog['restoredEnd'] {
+    return this.#stateMachine.restoredEnd;
+  }
+
   get exportedOffset(): number | undefined {
     return this.#stateMachine.exportedOffset;
   }

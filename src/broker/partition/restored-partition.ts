@@ -67,7 +67,7 @@ export function restoredState(
   epochs.moveLogStart(logStartOffset, state.logEndOffset);
   const known = decodeProducers(state.producers);
   const transactions = PartitionTransactions.decode(state.transactions, known);
-  const committers = transactions.endOpen(state.logEndOffset, logs.committed);
+  const { committers, abortedFrom } = transactions.endOpen(state.logEndOffset, logs.committed);
   assert(transactions.firstOpenOffset >= state.logEndOffset, 'No transaction stays open in a restored partition');
   const producers = logs.forgetsProducers ? new ProducerStates() : known;
   return encodePartitionState({
@@ -83,6 +83,7 @@ export function restoredState(
     // The source cluster's tables and tiered objects do not belong to this one. The backup supplies the records.
     exportedOffset: undefined,
     tier: TierState.NONE,
+    restoredEnd: logs.storesEnd && extension === undefined ? { offset: state.logEndOffset, abortedFrom } : undefined,
     // The backup may hold superseded values, so tombstones must stay until all replicas have compacted again.
     compaction: { ...state.compaction, removeTo: 0, dropped: undefined },
   });

@@ -19,6 +19,7 @@ import {
 import { definePeerService, type PeerService } from '../../broker/calls/peer-service.ts';
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import { originOf, type TopicImage } from '../../broker/cluster/metadata/metadata-image.ts';
+import type { RestoredEnd } from '../../broker/partition/partition-checkpoint.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -227,21 +228,25 @@ class LocalLogs {
     return log?.topicId === this.#topic?.topicId ? log : undefined;
   }
 
-  /** Epochs after a restore are higher than those of all restored records. */
   async ownSince(log: PartitionLog): Promise<number> {
     const placement = this.#topic!.partitions[log.partition]!;
     const origin = originOf(this.#cluster.image, log.topicId, placement);
     if (origin === undefined) return 0;
-    const restoredEnd = log.endOffsetForEpoch(origin.seed.term).endOffset;
+    const { offset, abortedFrom } = log.restoredEnd ?? (await findRestoredEnd(log, origin.seed.term));
     // The lost cluster may have committed and exported a transaction that the restore aborted.
-    const abortedFrom = await log.firstAbortedOffsetAt(restoredEnd - 1);
-    return Math.min(restoredEnd, Math.max(log.logStartOffset, abortedFrom));
+    return Math.min(offset, Math.max(log.logStartOffset, abortedFrom));
   }
 
   led(): PartitionLog[] {
     const logs = this.#topic?.partitions.flatMap(({ partition }) => this.get(partition) ?? []) ?? [];
     return logs.filter((log) => log.isReady);
   }
+}
+
+/** For a restore that did not store its end. Later epochs are higher than those of all restored records. */
+async function findRestoredEnd(log: PartitionLog, seedTerm: number): Promise<RestoredEnd> {
+  const { endOffset: offset } = log.endOffsetForEpoch(seedTerm);
+  return { offset, abortedFrom: await log.firstAbortedOffsetAt(offset - 1) };
 }
 
 /** Undefined unless this broker leads. */

@@ -9,6 +9,7 @@ import type { RestoredLogs } from '../../broker/partition/partition-extension.ts
 import { type CapturedPartition, NO_PARTITION, restoredPieces } from '../../broker/partition/restored-partition.ts';
 import type { BackedUpLog, BackupRecords } from '../../broker/partition/tier/backup-records.ts';
 import type { RestoredPartition } from '../../broker/replicas/partition-hooks.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
@@ -155,6 +156,8 @@ export class RestoreSource implements BackupRecords {
       logs: {
         timeMs: origin.timeMs,
         forgetsProducers: false,
+        // The point's level is the same for all replicas, and this cluster's is no lower.
+        storesEnd: point.featureLevel >= LEVEL.keptJobs,
         committed: await readCommittedTransactions({ folder, point }),
         endOf(topicId, partition) {
           const exists = state.topicById(topicId)?.partitions[partition] !== undefined;

@@ -24,6 +24,13 @@ export type EndEffect =
   /** An earlier transaction is still open. A correct coordinator never causes this. */
   | 'impossible';
 
+interface EndedTransactions {
+  /** The producers whose transactions were committed. */
+  readonly committers: ReadonlySet<number>;
+  /** The first offset of the others, or the end of the log. */
+  readonly abortedFrom: number;
+}
+
 export class PartitionTransactions {
   readonly #producers: ProducerStates;
   /** The first offset of each producer's open transaction, in ascending order. */
@@ -85,18 +92,21 @@ export class PartitionTransactions {
     return { effect: 'marked', wasOpen, block };
   }
 
-  /** Ends all open transactions for a restore, where no markers will arrive. Returns the producers that committed. */
-  endOpen(logEndOffset: number, committed: CommittedTransactions): ReadonlySet<number> {
+  /** Ends all open transactions for a restore, where no markers will arrive. */
+  endOpen(logEndOffset: number, committed: CommittedTransactions): EndedTransactions {
     const isOpen = (producerId: number) =>
       this.#producers.transactionsOf(producerId).openNumber === committed.get(producerId);
     const committers = new Set([...committed.keys()].filter(isOpen));
+    let abortedFrom = logEndOffset;
     for (const [producerId, firstOffset] of this.#firstOffsets) {
-      if (!committers.has(producerId)) this.#aborted.add({ producerId, firstOffset, lastOffset: logEndOffset - 1 });
+      if (committers.has(producerId)) continue;
+      this.#aborted.add({ producerId, firstOffset, lastOffset: logEndOffset - 1 });
+      abortedFrom = Math.min(abortedFrom, firstOffset);
     }
     this.#firstOffsets.clear();
     this.#firstOpenOffset = Number.POSITIVE_INFINITY;
     this.#producers.endTransactions();
-    return committers;
+    return { committers, abortedFrom };
   }
 
   /** Empty if there is no transaction state. A restore may substitute other `producers`. */
