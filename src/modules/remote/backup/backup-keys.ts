@@ -8,6 +8,7 @@
  *     CLUSTER/data/000000004711/list-TOPIC-PARTITION-RANDOM old extents of a row (`extent-list.ts`), also as NAME.copy
  *     CLUSTER/deleted/NAME/000000004711-TOPIC               the last point with a deleted topic (`deleted-topics.ts`)
  *     CLUSTER/superseded/000000004711                       the last point with records lost in a recovery or rollback
+ *     CLUSTER/damaged/KEY                                   an object with corrupt bytes (`corrupt-objects.ts`)
  *     CLUSTER/holds/NAME                                    keeps a point or its data from expiring (`holds.ts`)
  *     CLUSTER/owners/00000001                               the cluster that took over (`ownership.ts`)
  *     CLUSTER/tier/TOPIC/PARTITION/NAME                     tiered records, owned by their partition
@@ -20,6 +21,7 @@ import { toHex } from '../../../std/hex.ts';
 export const POINTS = 'points/';
 export const DATA = 'data/';
 export const HOLDS = 'holds/';
+export const DAMAGED = 'damaged/';
 export const DELETED = 'deleted/';
 export const SUPERSEDED = 'superseded/';
 export const OWNERS = 'owners/';

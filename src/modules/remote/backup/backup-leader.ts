@@ -19,6 +19,7 @@ import { type BackupCounters, newCounters } from './backup-status.ts';
 import { BrokerWaits } from './broker-waits.ts';
 import { nextBackfill, oldPacks } from './choose-extent.ts';
 import type { ClusterSource } from './cluster-source.ts';
+import { CorruptObjects } from './corrupt-objects.ts';
 import { createPoint } from './create-point.ts';
 import { DamagedObjects, type DamagedObjectsOptions } from './damaged-objects.ts';
 import { noteDeletedTopics } from './deleted-topics.ts';
@@ -29,7 +30,7 @@ import { TakenOverError } from './ownership.ts';
 import { encodePoint, type Gap, isConsistent, isIncomplete, type Point } from './point.ts';
 import { type ListedPoint, type RetentionRules, staleMsOf } from './retained-points.ts';
 import { sweepBackup } from './sweep-backup.ts';
-import { type Flaw, verifyNames } from './verify-point.ts';
+import type { Flaw } from './verify-point.ts';
 
 export interface BackupLeaderOptions extends DamagedObjectsOptions, Pick<BackfillOptions, 'find'> {
   readonly cluster: ClusterSource;
@@ -65,6 +66,7 @@ interface LeaderState extends BackfillState {
 export class BackupLeader {
   readonly counters: BackupCounters = newCounters();
   readonly oldBackups: OldBackups;
+  readonly corrupt: CorruptObjects;
   readonly #options: BackupLeaderOptions;
   #timer: TimerHandle | undefined;
   #state: LeaderState | undefined;
@@ -95,6 +97,7 @@ export class BackupLeader {
 
   constructor(options: BackupLeaderOptions) {
     this.#options = options;
+    this.corrupt = new CorruptObjects(options);
     this.#damaged = new DamagedObjects(options);
     this.#backfill = new Backfill(options);
     this.#uploadWaits = new BrokerWaits(options.environment.clock, UPLOAD_WAIT);
@@ -151,6 +154,10 @@ export class BackupLeader {
 
   get damagedObjects(): number {
     return this.#damaged.keys.size;
+  }
+
+  get isDamaged(): boolean {
+    return this.#damaged.keys.size > 0 || this.#damaged.hasListedTiered;
   }
 
   forgetTieredDamage(): void {
@@ -278,7 +285,7 @@ export class BackupLeader {
     this.#sweptAtMs = nowMs;
     await this.#sweep();
     await this.#sweepOldBackups(state);
-    this.replace(await verifyNames(this.#options.folder, state.last, 'own'));
+    this.replace(await this.corrupt.verify(state.last, 'own'));
     // A sweep that outlasts its interval must leave time for the backfill.
     this.#sweptAtMs = environment.clock.monotonicMs();
   }

@@ -5,6 +5,7 @@ import type { ModelPartition } from '../../../../test/simulation/backup/model-pa
 import { runTakeOverScenario } from '../../../../test/simulation/backup/take-over-scenario.ts';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import { HEALTHY_BUCKET, SimulatedBucket } from '../../../../test/simulation/simulated-object-store.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { isTiered } from './backup-keys.ts';
 import { EXTENT_RULES } from './extent-rules.ts';
@@ -73,6 +74,39 @@ it('a verification ends the warning about a tiered object that was put back', as
     await time.settle(verify.run('{}', ''));
     expect(backup.isDamaged).toBe(content === undefined);
   }
+});
+
+it('a corrupt tiered object is reported by plain verifications and by the next leader, until it is repaired', async () => {
+  const scenario = new Scenario(1);
+  const { cluster, time, bucket, folder, logs } = scenario;
+  const log = logs[0]!;
+  cluster.featureLevel = LEVEL.keptJobs;
+  log.append(5, time.wallMs());
+  cluster.copy(log, log.now.end);
+  await time.runFor(10_000);
+  const backup = () => cluster.backups.get(cluster.backupLeaders[0]!)!.backup;
+  const verify = (options: string) => {
+    const served = backup()
+      .commands()
+      .find(({ command }) => command.name === 'verify')!;
+    return time.settle(served.run(options, ''));
+  };
+  const key = folder.keyOf([...(await scenario.points()).at(-1)!.objects.keys()].find(isTiered)!);
+  const intact = bucket.contentOf(key)!;
+  bucket.change(
+    key,
+    intact.map((byte) => byte ^ 1),
+  );
+  await verify('{"next":0}');
+  expect(await verify('{}')).toMatchObject({ result: { flaws: [{ problem: expect.stringContaining('corrupt') }] } });
+  expect(backup().isDamaged).toBe(true);
+
+  cluster.backupLeaders = [cluster.running.find((broker) => broker !== cluster.backupLeaders[0])!, undefined];
+  await time.runFor(10_000);
+  expect(backup().isDamaged).toBe(true);
+  bucket.change(key, intact);
+  expect(await verify('{}')).toMatchObject({ result: { flaws: [] } });
+  expect([backup().isDamaged, bucket.keys().filter((each) => each.includes('/damaged/'))]).toEqual([false, []]);
 });
 
 it('data deleted from the bucket is uploaded again, including that of compacted topics', async () => {

@@ -23,7 +23,7 @@ import type { Pace } from '../../../std/pace.ts';
 import { messageWithAdvice } from '../../../std/store-advice.ts';
 import { missingBytes } from './backfill-progress.ts';
 import { BackupFolder } from './backup-folder.ts';
-import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
+import { nameOf, type PartitionId } from './backup-keys.ts';
 import { BackupLeader } from './backup-leader.ts';
 import type { BackupRequestKind, BackupRequests, CoverRequest, CoverResponse } from './backup-requests.ts';
 import type { BackupCounters } from './backup-status.ts';
@@ -36,7 +36,7 @@ import type { OwnerWatch } from './owner-watch.ts';
 import { PartitionUploads, type PartitionUploadsOptions } from './partition-uploads.ts';
 import { firstOffset, isConsistent, isIncomplete, type Point, sizeOfRecords } from './point.ts';
 import type { RetentionRules } from './retained-points.ts';
-import { type Flaw, verifyContent, verifyNames } from './verify-point.ts';
+import { type Flaw, verifyContent } from './verify-point.ts';
 
 export interface BackupOptions extends Pick<DamagedObjectsOptions, 'rebuildList'> {
   readonly cluster: ClusterSource;
@@ -73,8 +73,6 @@ export class Backup {
   readonly #uploads: PartitionUploads;
   readonly #startedAtMs: number;
   #waiting: TimerHandle | undefined;
-  /** A verification found listed objects of tiered storage damaged, which the backup cannot replace. */
-  #hasTieredDamage = false;
 
   constructor(options: BackupOptions) {
     this.#options = options;
@@ -213,7 +211,7 @@ export class Backup {
 
   /** Whether the newest point is known to have missing or corrupt objects. */
   get isDamaged(): boolean {
-    return this.#options.cluster.isBackupLeader() && (this.damagedObjects > 0 || this.#hasTieredDamage);
+    return this.#options.cluster.isBackupLeader() && this.#leader.isDamaged;
   }
 
   commands(): ServedCommand[] {
@@ -290,13 +288,10 @@ export class Backup {
     const endMs = clock.monotonicMs() + ANSWER_MS;
     const isTime = (): boolean => clock.monotonicMs() < endMs;
     const part = next === undefined ? undefined : await verifyContent(this.#folder, point, next, isTime);
-    const flaws = part?.flaws ?? (await verifyNames(this.#folder, point));
-    if (number === undefined && part === undefined) {
-      this.#hasTieredDamage = false;
-      this.#leader.forgetTieredDamage();
-    }
+    if (part !== undefined) await this.#leader.corrupt.note(part.flaws, point);
+    const flaws = part?.flaws ?? (await this.#leader.corrupt.verify(point, 'all'));
+    if (number === undefined && part === undefined) this.#leader.forgetTieredDamage();
     this.#leader.replace(flaws);
-    this.#hasTieredDamage ||= flaws.some(({ key, lists }) => isTiered(key) && (lists.at(-1)?.key ?? key) !== key);
     const named = ({ topicId, lists: _, hasCopy: __, ...flaw }: Flaw) => ({
       topic: this.#options.cluster.topicOf(topicId),
       ...flaw,

@@ -15,6 +15,8 @@ export interface DamagedObjectsOptions {
 export class DamagedObjects {
   /** Replaced at each change, so a round keeps the set that it began with. */
   keys: ReadonlySet<string> = new Set();
+  /** Some listed objects of tiered storage are damaged too. They are not among the keys. */
+  hasListedTiered = false;
   readonly #options: DamagedObjectsOptions;
 
   constructor(options: DamagedObjectsOptions) {
@@ -29,6 +31,7 @@ export class DamagedObjects {
       // The backup cannot replace what tiered storage owns, so it leaves such objects in their lists.
       if (isTiered(key) && lists.length > 0) {
         if (lists.at(-1)!.key === key) rebuildList?.(lists.at(-1)!);
+        else this.hasListedTiered = true;
       } else if (newest.objects.has(lists[0]?.key ?? key) && !this.keys.has(key)) {
         found.push(key, ...lists.map((list) => list.key));
       }
@@ -44,6 +47,7 @@ export class DamagedObjects {
 
   /** Only an operator can bring these back, so a new verification decides about them again. */
   forgetTiered(): void {
+    this.hasListedTiered = false;
     this.keys = new Set([...this.keys].filter((key) => !isTiered(key)));
   }
 

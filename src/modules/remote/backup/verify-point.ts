@@ -32,12 +32,22 @@ const FLAWS_MAX = 10_000;
 
 /**
  * Compares sizes, and reads the lists. The scope `own` leaves out the tiered objects of rows with lists. There can be
- * millions, and the leaders of their partitions check them.
+ * millions, and the leaders of their partitions check them. `isRead` names further objects whose checksums are compared.
  */
-export async function verifyNames(folder: BackupFolder, point: Point, scope: 'all' | 'own' = 'all'): Promise<Flaw[]> {
+export async function verifyNames(
+  folder: BackupFolder,
+  point: Point,
+  scope: 'all' | 'own' = 'all',
+  isRead: (key: string) => boolean = () => false,
+): Promise<Flaw[]> {
   const dataSizes = new Map<string, number>();
   for await (const { key, sizeBytes } of folder.list(DATA)) dataSizes.set(key, sizeBytes);
   let flawsLeft = FLAWS_MAX;
+
+  async function contentProblem(place: ObjectRange): Promise<string | undefined> {
+    const found = isRead(place.key) ? await folder.readPlace(place).catch(asDamage) : undefined;
+    return found instanceof BackupDamageError ? found.message : undefined;
+  }
 
   async function verifyPart(part: Part): Promise<Flaw[]> {
     const flaws: Flaw[] = [];
@@ -48,8 +58,10 @@ export async function verifyNames(folder: BackupFolder, point: Point, scope: 'al
       const { key } = place;
       const listed = isTiered(key) ? await tieredSizes.sizeOf(folder.keyOf(key)) : dataSizes.get(key);
       const sizeBytes = listed ?? (await folder.store.sizeOf(folder.keyOf(key)));
-      if (sizeBytes === expected) return;
-      flaws.push(flawOf(part, place, folder.sizeProblem(key, sizeBytes, expected), lists));
+      const problem =
+        sizeBytes === expected ? await contentProblem(place) : folder.sizeProblem(key, sizeBytes, expected);
+      if (problem === undefined) return;
+      flaws.push(flawOf(part, place, problem, lists));
       flawsLeft--;
     }
 
