@@ -1469,8 +1469,17 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'supersededRows',
     file: 'src/modules/lake/topic-source.ts',
-    find: 'log.endOffsetForEpoch(origin.seed.term).endOffset',
+    find: 'Math.min(offset, Math.max(log.logStartOffset, abortedFrom))',
     replace: 'log.highWatermark',
+  },
+  {
+    name: 'restored-topic-leaves-its-table',
+    bug: 'A restored topic does not continue the table of its original',
+    harness: 'story',
+    story: 'restoredExport',
+    file: 'src/modules/lake/export/topic-tables.ts',
+    find: '|| !isOriginal(before, original)) return',
+    replace: '|| isOriginal(before, original)) return',
   },
   {
     name: 'set-aside-twice',

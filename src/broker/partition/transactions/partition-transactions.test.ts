@@ -193,6 +193,7 @@ it('a restore aborts open transactions, unless their coordinator had committed t
     const logs = {
       timeMs: 5_000,
       forgetsProducers,
+      storesEnd: true,
       committed: new Map([
         [1, 4],
         [3, 7],
@@ -210,6 +211,7 @@ it('a restore aborts open transactions, unless their coordinator had committed t
     await restored.time.settle(restored.stateMachine.installCatchUp(stream as never));
     fixture = restored;
     expect(state()).toEqual({ stable: 4, end: 4 });
+    expect(decodePartitionState(fixture.capture().state).restoredEnd).toEqual({ offset: 4, abortedFrom: 0 });
     expect(aborted()).toEqual([
       [2, 1, 2],
       [1, 0, 3],

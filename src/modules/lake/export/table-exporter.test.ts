@@ -24,7 +24,7 @@ import { InlineEncoder } from './encoding/inline-encoder.ts';
 import { type NextOffset, WATERMARK_PREFIX } from './export-watermark.ts';
 import { countTableRows, liveFiles } from './live-files.ts';
 import { TableExporter } from './table-exporter.ts';
-import { type PartitionPosition, type RecordSource, TopicCursor } from './topic-cursor.ts';
+import { type PartitionPosition, type RecordSource, type RestoredFrom, TopicCursor } from './topic-cursor.ts';
 import type { ExportSettings, TableKind, TableOwnership } from './topic-tables.ts';
 
 const DAY_MS = 86_400_000;
@@ -101,6 +101,7 @@ class Topic implements RecordSource {
   }
 
   nameOf = () => undefined;
+  restoredFrom = (): RestoredFrom | undefined => undefined;
 
   async positions(): Promise<readonly PartitionPosition[]> {
     const positions = this.partitions.map(({ start, end }, partition) => ({
@@ -1463,6 +1464,37 @@ describe('A table whose topic lost exported records', () => {
     topic.write(1, 6);
     await time.runFor(25_000);
     expect((await valuesOf(IDENTIFIER)).slice(6)).toEqual(upTo(6).map((offset) => `1/${offset}=new`));
+  });
+
+  const restore = (original: Partial<RestoredFrom> = {}): void => {
+    const restoredFrom = { clusterId: 'cluster', topicId: topic.topicId, lastEpoch: 0, ...original };
+    Object.assign(topic, { topicId: 'restored', noted: new Map(), restoredTo: [5, 5], valueAt: () => 'new' });
+    topic.restoredFrom = () => restoredFrom;
+    topic.write(0, 1);
+  };
+
+  it('is continued by its restored topic', async () => {
+    await exportOnce();
+    restore();
+    expect(await verifyAfterExport()).toMatchObject([
+      { ...CLEAN, rows: 6 },
+      { ...CLEAN, rows: 5 },
+    ]);
+  });
+
+  it.each([
+    ['another topic has written to it', { topicId: 'earlier' }],
+    ['the topic is from another cluster', { clusterId: 'other' }],
+    ['it has followed a later recovery', {}],
+  ])('gets no rows of a restored topic if %s', async (reason, original) => {
+    if (reason.includes('recovery')) {
+      topic.recover(1, 2);
+      topic.write(1, 3);
+    }
+    await exportOnce();
+    restore(original);
+    await exportOnce();
+    expect(await rowsOf(IDENTIFIER)).toHaveLength(10);
   });
 
   it('keeps the rows of a partition that this broker does not know yet', async () => {
