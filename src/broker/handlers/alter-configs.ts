@@ -1,6 +1,6 @@
 /**
  * IncrementalAlterConfigs (44) and AlterConfigs (33). Each resource is changed atomically and has its own result.
- * AlterConfigs resets every config that it does not name.
+ * AlterConfigs resets those of Kafka's configs that it does not name.
  *
  * Broker configs are set cluster-wide (empty resource name). Only replication throttles can be set per broker.
  */
@@ -19,6 +19,7 @@ import {
   changePerBrokerConfigs,
   changeTopicConfigs,
 } from '../config/config-change.ts';
+import { isKafkaConfig } from '../config/kafka-config-names.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { configRight } from '../security/config-rights.ts';
 import { CLUSTER, GROUP, TOPIC } from '../security/rights.ts';
@@ -60,9 +61,10 @@ export function alterConfigsHandler(services: HandlerServices): AnyHandler {
     access: [TOPIC.alterConfigs, GROUP.alterConfigs, CLUSTER.alterConfigs],
     handle(request, context) {
       const changes = request.resources.map(({ resourceType, resourceName, configs }) => {
+        const kind = resourceKindOf(resourceType);
         const named = new Set(configs.map(({ name }) => name));
         const removed = [...currentConfigs(services.cluster, resourceType, resourceName).keys()].filter(
-          (name) => !named.has(name),
+          (name) => kind !== undefined && !named.has(name) && isKafkaConfig(kind, name),
         );
         return {
           resourceType,
