@@ -13,6 +13,7 @@ import { completeWords } from '../../src/cli/setup/complete-words.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/admin/group-positions.ts';
 import { describeGroup } from '../../src/client/admin/groups.ts';
 import { textOf } from '../../src/client/bytes-as-text.ts';
+import { ownConfigs } from '../../src/client/configs.ts';
 import { type Piece, readPartitions } from '../../src/client/consumer/read-partitions.ts';
 import type { KafkaClient } from '../../src/client/kafka-client.ts';
 import { applyReset, planReset } from '../../src/client/operations/reset-plan.ts';
@@ -111,6 +112,34 @@ test('a topic is copied through JSON, byte for byte', async () => {
   expect(original).toContain('"key":"k","value":{"id": 9223372036854775807},"headers":[{"key":"trace","value":"1"}]');
   expect(await produce('copy --input json', original)).toBe('Wrote 2 records to copy: partition 0, offsets 0 to 1\n');
   expect(await flotilla('consume copy --json')).toBe(original.replaceAll('original', 'copy'));
+});
+
+test('a copy stops at a record that retention would delete, unless an option renews or keeps its time', async () => {
+  await flotilla('topics create recent --partitions 1');
+  await flotilla('topics create archive --partitions 1 --config retention.ms=-1');
+  const timestamp = Date.now() - 30 * 86_400_000;
+  const input = [{ value: 'new' }, { value: 'old', timestamp }].map((each) => JSON.stringify(each)).join('\n');
+  await expect(produce('recent --input json', input)).rejects.toThrow(
+    /Line 2: .*retention.ms=604800000.*up to line 1/s,
+  );
+  await produce('recent --input json --timestamps now', input);
+  expect(await flotilla('consume recent --json')).not.toContain(`${timestamp}`);
+  for (const target of ['recent --timestamps keep', 'archive']) {
+    await produce(`${target} --input json`, input);
+    expect(await flotilla(`consume ${target.split(' ')[0]} --json`)).toContain(`${timestamp}`);
+  }
+});
+
+test("AlterConfigs resets Kafka's configs of a topic, and keeps Flotilla's own", async () => {
+  await flotilla('topics create altered --config backup.enable=false --config segment.ms=60000');
+  const admin = kafka.admin();
+  const configEntries = [{ name: 'retention.ms', value: '5000' }];
+  await admin.alterConfigs({ validateOnly: false, resources: [{ type: 2, name: 'altered', configEntries }] });
+  await admin.disconnect();
+  await expect
+    .poll(() => ownConfigs(client, 'altered'))
+    .toMatchObject({ 'backup.enable': 'false', 'retention.ms': '5000' });
+  expect(await ownConfigs(client, 'altered')).not.toHaveProperty(['segment.ms']);
 });
 
 test("batches shrink to the topic's size limit, and a failure reports how much input was written", async () => {

@@ -12,6 +12,7 @@ import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { hint, printError } from '../terminal.ts';
 import { checkRunAt } from './check-run-at.ts';
+import { checkTimestamps } from './check-timestamps.ts';
 import { failWith } from './fail-with.ts';
 import { ENCODING_ADVICE, type InputFormat, type InputRecord, inputRecords } from './input/input-records.ts';
 import { mapLines } from './input/map-lines.ts';
@@ -81,7 +82,7 @@ async function check({ client, producer, input, options, encode }: Job): Promise
   };
   const nowMs = Math.floor(client.clock.wallMs());
   const records = inputRecords(chunks, options, { nowMs: () => nowMs, onBlank() {} });
-  for await (const _ of mapLines(checkRunAt(client, topic, records), checkRecord));
+  for await (const _ of mapLines(checkRunAt(client, topic, checkTimestamps(client, options, records)), checkRecord));
 }
 
 async function write({ client, producer, input, options, encode }: Job, tally: ProduceTally): Promise<void> {
@@ -104,7 +105,7 @@ async function write({ client, producer, input, options, encode }: Job, tally: P
       printError(`flotilla: Line ${line} is not UTF-8 text, and is written unchanged. ${advice}`);
     },
   });
-  const batches = checkRunAt(client, topic, parsed);
+  const batches = checkRunAt(client, topic, checkTimestamps(client, options, parsed));
   for await (const records of encode === undefined ? batches : mapLines(batches, encode)) {
     if (records.length === 0) continue;
     tally.sending(records);

@@ -12,6 +12,7 @@ type ProduceOptions = ConnectionOptions & Omit<Production, 'topic' | 'file'> & {
 const FORMATS_OF: Readonly<Record<string, readonly Production['input'][]>> = {
   'key-separator': ['lines'],
   'skip-lines': ['lines', 'json', 'csv'],
+  timestamps: ['json'],
   'key-column': ['csv'],
   'value-column': ['csv'],
   columns: ['csv'],
@@ -54,6 +55,12 @@ export function addProduceCommand(program: Command): void {
         .conflicts('runAt'),
     )
     .option('--run-at <TIME>', 'share groups get the records only from this time on (2030-01-31T12:00:00Z)', jobTime)
+    .addOption(
+      new Option(
+        '--timestamps <CHOICE>',
+        'with --input json; now: the current time; keep: also those that retention deletes at once (default: keep them, and stop at such a record)',
+      ).choices(['keep', 'now']),
+    )
     .option('--encoding <NAME>', 'such as windows-1252; binary converts nothing and keeps blank lines', parseEncoding)
     .option('--skip-lines <N>', 'ignore the first N lines', wholeNumber(0))
     .addOption(

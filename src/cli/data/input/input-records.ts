@@ -26,6 +26,8 @@ export interface InputFormat extends ColumnChoice {
   /** The milliseconds from the reading of each record until it is due. */
   readonly delay?: number;
   readonly runAt?: number;
+  /** Whether records keep the timestamps of the input. By default they do, unless retention would delete them. */
+  readonly timestamps?: 'keep' | 'now';
 }
 
 export interface InputContext {
@@ -46,7 +48,8 @@ export function inputRecords(
 ): AsyncGenerator<InputRecord[]> {
   const { input, keySeparator, header = [], partition, delay, runAt } = format;
   const complete = (line: number, record: Partial<OutgoingRecord>): InputRecord => {
-    const { timestamp = context.nowMs(), key, value } = record;
+    const { key, value } = record;
+    const timestamp = (format.timestamps === 'now' ? undefined : record.timestamp) ?? context.nowMs();
     const given = record.headers?.concat(header) ?? header;
     const runAtMs = delay === undefined ? runAt : context.nowMs() + delay;
     const headers = runAtMs === undefined ? given : withRunAt(given, runAtMs);
