@@ -28,6 +28,7 @@ const TOPIC = {
   from: optional(text),
   reportsRetentionPause: flag,
   omitsGroups: flag,
+  skipSchemas: flag,
 };
 
 export type ClusterRestoreRequest = OptionsOf<typeof CLUSTER>;

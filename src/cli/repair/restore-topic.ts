@@ -29,6 +29,7 @@ export interface RestoreTopicOptions {
   readonly skipDamaged: boolean;
   readonly assumeCommitted?: true;
   readonly strict?: true;
+  readonly skipSchemas?: true;
   readonly dryRun: boolean;
   readonly json: boolean;
 }
@@ -48,6 +49,7 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
     skipDamaged,
     assumeCommitted,
     reportsRetentionPause: true,
+    skipSchemas: options.skipSchemas,
     omitsGroups: options.groups === false,
   };
   const isLeftToClient = !request.omitsGroups && !dryRun && (await readFeatureLevel(client)).before < LEVEL.keptJobs;

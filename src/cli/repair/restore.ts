@@ -27,6 +27,7 @@ interface Options extends ConnectionOptions {
   readonly skipDamaged: boolean;
   readonly assumeCommitted?: true;
   readonly strict?: true;
+  readonly skipSchemas?: true;
   readonly takeOver: boolean;
   readonly dryRun: boolean;
   readonly json: boolean;
@@ -47,6 +48,7 @@ export function addRestoreCommand(program: Command): void {
     .option('--groups', 'with --topic: restore the committed offsets of consumer groups (default)')
     .option('--no-groups', 'with --topic: restore no committed offsets')
     .option('--strict', 'with --topic: restore nothing if the recovery point is partial or a schema would be left out')
+    .option('--skip-schemas', 'with --topic: leave out the schemas whose ids mean others in this cluster')
     .option('--cluster <ID>', 'id of the source cluster, if the location has several backups')
     .option(
       '--as-of <TIME>',
@@ -89,6 +91,7 @@ export function addRestoreCommand(program: Command): void {
         if (options.as !== undefined || options.groups !== undefined)
           throw new Error('--as, --groups and --no-groups require --topic');
         if (options.strict) throw new Error('--strict requires --topic');
+        if (options.skipSchemas) throw new Error('--skip-schemas requires --topic');
         if (from !== undefined) return restore(client, { ...options, from });
         throw new Error('Specify the backup location with --from, or a topic to restore with --topic');
       }),

@@ -46,7 +46,7 @@ import { refuseAmbiguousTopic } from './refuse-ambiguous-topic.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import type { RestoredOffsets } from './restored-offsets.ts';
 import { readGroupPositions } from './topic-groups.ts';
-import { planTopicSchemas } from './topic-schemas.ts';
+import { planTopicSchemas, refuseConflicts, type TopicSchemas } from './topic-schemas.ts';
 import { withSchemas } from './with-schemas.ts';
 
 export interface TopicRestoreOptions extends RestoreParts {
@@ -155,10 +155,10 @@ export class TopicRestore {
       isRetentionPaused,
       holes: describeHoles([...lostSchemas, ...holes], captured),
     };
-    const restoreSchemas = (): Promise<RestoredSchemas> => {
-      const registries = { captured: captured.schemas, own: controller.image.schemas };
-      return importSchemas(controller.changes, planTopicSchemas(registries, topic, name), isCheck);
-    };
+    const planSchemas = (): TopicSchemas =>
+      planTopicSchemas({ captured: captured.schemas, own: controller.image.schemas }, topic, name);
+    const restoreSchemas = (): Promise<RestoredSchemas> => importSchemas(controller.changes, planSchemas(), isCheck);
+    if (!request.skipSchemas) refuseConflicts(planSchemas());
     if (isCheck) return { ...description, schemas: await restoreSchemas() };
     const { topicId } = change.topic;
     const isHeld = await access.hold({ ...found, point: withRowsOf(needed, offsets) }, topicHold(topicId));

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { planSchemas } from '../../broker/cluster/schemas/plan-schemas.ts';
 import type { SchemaEdit } from '../../broker/cluster/schemas/schema-edit.ts';
 import { SchemaState } from '../../broker/cluster/schemas/schema-state.ts';
-import { planTopicSchemas } from './topic-schemas.ts';
+import { planTopicSchemas, refuseConflicts, type TopicSchemas } from './topic-schemas.ts';
 
 type Version = readonly [subject: string, version: number, id: number, text: string, reference?: string];
 
@@ -52,6 +52,7 @@ it.each([
   [registry(['users-value', 1, 1, 'user']), 'money, which cannot be restored'],
 ])('names a schema that conflicts, and restores the others (%#)', (own, reason) => {
   const { added, leftOut } = restore(own);
+  expect(() => refuseConflicts({ leftOut } as TopicSchemas)).toThrow('--skip-schemas');
   expect(leftOut).toContainEqual({ id: 2, reason: expect.stringContaining(reason) });
   expect(added).toEqual(['orders-shop.Refund 1 3']);
 });

@@ -21,6 +21,15 @@ interface Registries {
 /** What follows a topic's name in its subjects: `-key`, `-value`, or a record's name. */
 const SUBJECT_SUFFIX = /^-[\w.]+$/;
 
+/** Consumers would decode the topic's records with other schemas. */
+export function refuseConflicts({ leftOut }: TopicSchemas): void {
+  const [first] = leftOut;
+  if (first === undefined) return;
+  throw new Error(
+    `Schema ${first.id} cannot be restored. ${first.reason}. Restore the topic with --from into a cluster that has no schemas, or leave such schemas out with --skip-schemas`,
+  );
+}
+
 /** The topic's subjects take its new `name`, because ACLs and serializers find them by it. References keep theirs. */
 export function planTopicSchemas(
   { captured, own }: Registries,
