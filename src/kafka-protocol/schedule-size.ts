@@ -3,7 +3,7 @@ import type { RecordHeader } from './record-cursor.ts';
 
 const BYTES_MAX = { id: 256, headerName: 32_767, schedule: 64 * 1024 };
 
-interface Content {
+export interface ScheduleContent {
   readonly id: string;
   readonly cron: string;
   readonly timeZone: string;
@@ -12,12 +12,12 @@ interface Content {
 }
 
 /** What it counts against the limits. */
-export function bytesOf({ id, cron, timeZone, value, headers }: Content): number {
+export function bytesOf({ id, cron, timeZone, value, headers }: ScheduleContent): number {
   const own = 64 + Buffer.byteLength(id + cron + timeZone) + (value?.length ?? 0);
   return headers.reduce((sum, header) => sum + 16 + Buffer.byteLength(header.key) + (header.value?.length ?? 0), own);
 }
 
-export function sizeProblem(content: Content): string | undefined {
+export function sizeProblem(content: ScheduleContent): string | undefined {
   const { id, headers } = content;
   if (id === '' || Buffer.byteLength(id) > BYTES_MAX.id)
     return `The id of a schedule must have 1 to ${BYTES_MAX.id} bytes`;

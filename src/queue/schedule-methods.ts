@@ -7,7 +7,7 @@ import {
   type StoredSchedule,
   setSchedule,
 } from '../client/admin/schedules.ts';
-import { sizeProblem } from '../kafka-protocol/schedule-size.ts';
+import { type ScheduleContent, sizeProblem } from '../kafka-protocol/schedule-size.ts';
 import { EVERY_MS } from '../kafka-protocol/schedules-api.ts';
 import { isId } from './adding/job-id.ts';
 import { copyOf, headersOf, isA } from './adding/job-record.ts';
@@ -58,7 +58,7 @@ function checkedId(id: unknown): string {
   throw new TypeError(`The id of a schedule must be a well-formed string of 1 to ${LENGTH_MAX} characters`);
 }
 
-function definitionOf(schedule: NewSchedule): Definition {
+function definitionOf(schedule: NewSchedule): Definition & Omit<ScheduleContent, 'id'> {
   if (!isA('Object', schedule))
     throw new TypeError("A schedule must be an object, such as { id: 'report', cron: '30 2 * * *' }");
   for (const name in schedule)

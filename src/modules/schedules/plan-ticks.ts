@@ -2,6 +2,7 @@
 import type { Tick } from '../../broker/partition/jobs/job-command.ts';
 import type { Schedule, Timing } from '../../broker/partition/jobs/schedule.ts';
 import { JOB_HEADER } from '../../kafka-protocol/job-headers.ts';
+import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
 import type { NewRecord } from '../../kafka-protocol/records.ts';
 import { bytesOf } from '../../kafka-protocol/schedule-size.ts';
 import { messageOf } from '../../std/message-of.ts';
@@ -91,7 +92,7 @@ class NextTicks {
 
 function jobOf({ definition: { id, value, headers }, nextMs, lastTickMs }: Schedule, timestamp: number): NewRecord {
   const key = Buffer.from(id);
-  const own = [
+  const own: RecordHeader[] = [
     { key: JOB_HEADER.schedule, value: key },
     { key: JOB_HEADER.tick, value: Buffer.from(`${nextMs}`) },
   ];
