@@ -1473,6 +1473,15 @@ export const CANARIES: readonly Canary[] = [
     replace: 'log.highWatermark',
   },
   {
+    name: 'restored-topic-without-offsets',
+    bug: 'The consumers of a restored topic have no committed offsets, and skip their backlog',
+    harness: 'story',
+    story: 'restoredOffsets',
+    file: 'src/modules/restore/restored-offsets.ts',
+    find: '({ ...offset, topic: name, topicId })',
+    replace: "({ ...offset, topic: name, topicId: 'A'.repeat(22) })",
+  },
+  {
     name: 'restored-topic-leaves-its-table',
     bug: 'A restored topic does not continue the table of its original',
     harness: 'story',

@@ -87,6 +87,15 @@ export const JOB_ID_CANARIES: readonly Canary[] = [
     replace: '',
   },
   {
+    name: 'previous-tick-not-stored',
+    bug: "A partition forgets the tick of a schedule's last job, so the next job's period has no start",
+    harness: 'story',
+    story: 'ticksAfterOutage',
+    file: 'src/broker/partition/jobs/partition-schedules.ts',
+    find: "change.kind === 'rememberedTick' ? known.nextMs : undefined",
+    replace: 'undefined',
+  },
+  {
     name: 'tick-by-own-clock',
     bug: 'A leader whose clock is ahead runs ticks early',
     harness: 'story',

@@ -2,6 +2,7 @@ import { churningConsumers } from './churning-consumers.ts';
 import { deposedAssigner } from './deposed-assigner.ts';
 import { handedOverPartitions } from './handed-over-partitions.ts';
 import { migratingConsumers } from './migrating-consumers.ts';
+import { restoredOffsets } from './restored-offsets.ts';
 import { unheardDeletion } from './unheard-deletion.ts';
 import { uninformedAssigner } from './uninformed-assigner.ts';
 
@@ -10,6 +11,7 @@ export const GROUP_STORIES = {
   deposedAssigner,
   handedOverPartitions,
   migratingConsumers,
+  restoredOffsets,
   unheardDeletion,
   uninformedAssigner,
 };
