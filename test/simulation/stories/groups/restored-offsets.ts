@@ -37,7 +37,11 @@ export async function restoredOffsets(seed: number): Promise<void> {
   const crashMs = random.below(300);
   time.after(crashMs, () => victim.crash(random, true));
   time.after(crashMs + 1_000, () => victim.start());
-  await askRestore(cluster, 'startTopic', { topic: TOPIC });
+  // The command rejects a restore while a broker does not respond to its check.
+  await askRestore(cluster, 'startTopic', { topic: TOPIC }).catch(async () => {
+    await time.runFor(5_000);
+    await askRestore(cluster, 'startTopic', { topic: TOPIC });
+  });
   const found = await cluster.retry(fetch, STEP_MS, 'The offset cannot be read');
   if (found !== 1) throw new Violation(`The group has offset ${found} in the restored topic`);
 }
