@@ -16,7 +16,7 @@ export async function* checkTimestamps(
   yield* mapLines(batches, (record) => {
     if (record.timestamp < 0 || record.timestamp >= earliestMs) return record;
     throw new Error(
-      `The record is from ${new Date(record.timestamp).toISOString()}, so retention.ms=${retentionMs} would delete it from ${topic}. Raise that config, or write it with the current time (--timestamps now) or as it is (--timestamps keep)`,
+      `The timestamp ${record.timestamp}, in milliseconds, is ${new Date(record.timestamp).toISOString()}, so retention.ms=${retentionMs} would delete the record from ${topic}. Raise that config, or write it with the current time (--timestamps now) or as it is (--timestamps keep)`,
     );
   });
 }
