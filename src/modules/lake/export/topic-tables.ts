@@ -217,8 +217,8 @@ export class TopicTables {
   }
 
   /**
-   * Finishes an interrupted replay, and handles a take-over, restore or recovery. This must precede any new watermark, which
-   * would erase their traces. Returns undefined if another exporter is active.
+   * Finishes an interrupted replay, and handles a take-over, restore or recovery. This must precede any new
+   * watermark, which would erase their traces. Returns undefined if another exporter is active.
    */
   async reconcile(positions: readonly PartitionPosition[]): Promise<ExportTable | undefined> {
     this.checkOwner();
