@@ -3,7 +3,7 @@ import { PATIENT, startCluster } from '../../test/support/testing-package.ts';
 import { until } from '../../test/support/until.ts';
 import type { Cluster } from '../testing/testing.d.cts';
 import type { Handler, Job, NewJob, NewSchedule } from './queue.d.cts';
-import { openQueue, RejectJobError, startWorker } from './queue.ts';
+import { openQueue, RejectJobError, RetryJobError, startWorker } from './queue.ts';
 
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000];
 let cluster: Cluster;
@@ -151,6 +151,33 @@ describe('a schedule', () => {
     expect(await valuesIn('missed')).toEqual([null]);
   });
 
+  test('tells each job the tick of the one before, across ticks without a job and a change', async (t) => {
+    const queue = await open(t, 'periods');
+    const { nextAt } = await queue.setSchedule({ id: 'bill', everyMs: HOUR_MS });
+    for (let left = 3; left > 0; left--) await cluster.advanceTime(HOUR_MS);
+    const seen = await work(t, 'periods');
+    await cluster.waitForLag('periods');
+    await queue.setSchedule({ id: 'bill', everyMs: HOUR_MS, value: 'changed' });
+    await cluster.advanceTime(HOUR_MS);
+    await until(() => seen.length === 2);
+    expect(seen.map(({ schedule }) => schedule)).toEqual([
+      { id: 'bill', previousTickAt: undefined, tickAt: nextAt },
+      { id: 'bill', previousTickAt: nextAt, tickAt: new Date(+nextAt! + 3 * HOUR_MS) },
+    ]);
+  });
+
+  test('goes on while its last job is postponed', async (t) => {
+    const queue = await open(t, 'postponed');
+    const later = new RetryJobError('Too many requests', { delayMs: DAY_MS, countsAsAttempt: false });
+    await work(t, 'postponed', () => Promise.reject(later));
+    await queue.setSchedule({ id: 'sync', everyMs: HOUR_MS });
+    await cluster.advanceTime(HOUR_MS);
+    await until(async () => (await queue.counts('postponed')).retrying === 1);
+    expect(await queue.schedules()).toMatchObject([{ isWaiting: false }]);
+    await cluster.advanceTime(HOUR_MS);
+    expect(await valuesIn('postponed')).toHaveLength(2);
+  });
+
   test('is replaced by a changed one, and ends when it is removed', async (t) => {
     const queue = await open(t, 'changed');
     await work(t, 'changed');
@@ -211,6 +238,8 @@ describe('a schedule', () => {
     [{ cron: '* * * * * * * *' }, 'must be a cron expression'],
     [{ cron: '@daily', timeZone: 'Berlin' }, 'must name a time zone'],
     [{ cron: '@daily', value: 'x'.repeat(70_000) }, 'at most 65536 bytes'],
+    [{ cron: '@daily', value: 'x'.repeat(5_000_000) }, 'at most 65536 bytes'],
+    [{ cron: '@daily', headers: { ['x'.repeat(40_000)]: '' } }, 'at most 32767 bytes'],
   ])('that is malformed gets a TypeError (%#)', async ([fields, message], t) => {
     const error = await (await open(t, 'malformed')).setSchedule({ id: 'a', ...fields } as NewSchedule).catch((e) => e);
     expect(error).toMatchObject({ name: 'TypeError', message: expect.stringContaining(message) });

@@ -470,6 +470,10 @@ export class Partition implements PartitionLog {
     })).filter(({ number }) => number !== 0);
   }
 
+  get restoredEnd(): PartitionLog['restoredEnd'] {
+    return this.#stateMachine.restoredEnd;
+  }
+
   get exportedOffset(): number | undefined {
     return this.#stateMachine.exportedOffset;
   }
@@ -501,7 +505,7 @@ export class Partition implements PartitionLog {
 
   /** Resolves with the result of apply, or with NOT_LEADER_OR_FOLLOWER if the change may be proposed again. */
   proposeJobChange(change: JobChange): Promise<ErrorCode> {
-    const hasRecords = change.kind === 'tick' && change.batch.length > 0;
+    const hasRecords = 'batch' in change && change.batch.length > 0;
     return this.#proposeChange((timeMs) => encodeJobCommand(change, timeMs), hasRecords);
   }
 

@@ -4,7 +4,9 @@
  */
 
 import type {
+  CopiedGroups,
   FoundTopic,
+  GroupPositions,
   GroupPositionsPart,
   RestoredSchemas,
   RestoreStatus,
@@ -18,6 +20,7 @@ import type { RestoredTopic } from '../../broker/cluster/metadata/restored-topic
 import { newTopicId } from '../../broker/cluster/metadata/topic-name.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { isInBackup } from '../../broker/config/topic-config.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
   CONSUMER_OFFSETS_TOPIC,
   isInternalTopic,
@@ -26,6 +29,7 @@ import {
 import { flotillaCommand } from '../../std/command-text.ts';
 import type { Random } from '../../std/environment.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
+import { messageOf } from '../../std/message-of.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPointOfTopic } from '../remote/backup/restorable-point.ts';
@@ -35,28 +39,35 @@ import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, importSchemas, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
 import { inheritedConfigs, keptFutureTimestamps } from './inherited-configs.ts';
+import { type LeftOutConfig, leftOutConfigs } from './left-out-configs.ts';
 import { partOfPoint } from './part-of-point.ts';
 import { pointMetadata } from './point-metadata.ts';
+import { refuseAmbiguousTopic } from './refuse-ambiguous-topic.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
+import type { RestoredOffsets } from './restored-offsets.ts';
 import { readGroupPositions } from './topic-groups.ts';
-import { planTopicSchemas } from './topic-schemas.ts';
+import { planTopicSchemas, refuseConflicts, type TopicSchemas } from './topic-schemas.ts';
 import { withSchemas } from './with-schemas.ts';
 
 export interface TopicRestoreOptions extends RestoreParts {
   readonly random: Random;
   readonly config: Pick<BrokerConfig, 'fileValues'>;
+  readonly offsets: Pick<RestoredOffsets, 'commit'>;
   /** remote.storage.url */
   readonly ownBackup: string | undefined;
   /** Whether this cluster's backup has all of these partitions. True if the cluster has no backup. */
   isBackedUp(partitions: readonly PartitionId[]): boolean;
 }
 
+interface Restoring {
+  readonly address: string;
+  readonly point: Point;
+  readonly topic: TopicImage;
+  readonly name: string;
+  readonly replicationFactor: number;
+}
+
 const ANSWER_MS = 5_000;
-/** Why a config is not restored, as shown to the user. */
-const LEFT_OUT = {
-  'iceberg.enable': 'its table already has the records, and would get duplicates',
-  'remote.storage.enable': 'this cluster has no bucket (remote.storage.url)',
-} as const;
 
 export class TopicRestore {
   readonly #options: TopicRestoreOptions;
@@ -86,7 +97,7 @@ export class TopicRestore {
     }
     if (isInternalTopic(request.topic)) {
       throw new Error(
-        `Topic ${request.topic} is internal: restore the whole cluster, or use --groups to restore a topic's committed offsets`,
+        `Topic ${request.topic} is internal: restore the whole cluster, or restore a topic, which brings its committed offsets`,
       );
     }
     const name = request.as ?? request.topic;
@@ -106,8 +117,8 @@ export class TopicRestore {
       ...keptFutureTimestamps(topic, image.featureLevel),
     ];
     const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
-    const change = this.#change({ address, point: found.point, topic: { ...topic, configs }, name, replicationFactor });
-    await executeRestore(this.#options, change);
+    const restoring = { address, point: found.point, topic: { ...topic, configs }, name, replicationFactor };
+    const { change, leftOut } = await this.#validChange(restoring);
     const { point: needed, holes } = await checkOrRepairPoint(
       { ...found, point: withRowsOf(found.point, decisions) },
       { environment, skipsDamaged, assumesCommitted: request.assumeCommitted, isCheck },
@@ -119,10 +130,9 @@ export class TopicRestore {
       address,
       await diskBytes({ ...found, point }, { replicationFactor, staysInBucket }),
     );
-    const leftOut = [...topic.configs.keys()].filter((config) => this.#isLeftOut(config));
     const isRetentionPaused = canPauseRetention(image);
     const configsLeftOut = [
-      ...leftOut.map((config) => ({ name: config, reason: LEFT_OUT[config as keyof typeof LEFT_OUT] })),
+      ...leftOut,
       ...(isRetentionPaused && request.reportsRetentionPause !== true ? [pauseNote(name)] : []),
     ];
     const decisionsId = captured.topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
@@ -145,23 +155,45 @@ export class TopicRestore {
       isRetentionPaused,
       holes: describeHoles([...lostSchemas, ...holes], captured),
     };
-    const restoreSchemas = (): Promise<RestoredSchemas> => {
-      const registries = { captured: captured.schemas, own: controller.image.schemas };
-      return importSchemas(controller.changes, planTopicSchemas(registries, topic, name), isCheck);
-    };
+    const planSchemas = (): TopicSchemas =>
+      planTopicSchemas({ captured: captured.schemas, own: controller.image.schemas }, topic, name);
+    const restoreSchemas = (): Promise<RestoredSchemas> => importSchemas(controller.changes, planSchemas(), isCheck);
+    if (!request.skipSchemas) refuseConflicts(planSchemas());
     if (isCheck) return { ...description, schemas: await restoreSchemas() };
     const { topicId } = change.topic;
     const isHeld = await access.hold({ ...found, point: withRowsOf(needed, offsets) }, topicHold(topicId));
     refuseWithoutHold(isHeld, holes);
     try {
       // The schemas come first, because a retry does nothing once the topic exists.
-      const restored = { ...description, schemas: await restoreSchemas() };
-      await executeRestore(this.#options, { ...change, validateOnly: false });
+      const schemas = await restoreSchemas();
+      const restored = { ...description, schemas, groups: await this.#create(change, request) };
       log.info({ address, ...restored }, 'Restoring a topic from a backup: brokers are copying the records');
       return restored;
     } catch (error) {
       if (error instanceof RefusedError) await access.release(change.source.origin, topicHold(topicId));
       throw error;
+    }
+  }
+
+  /** Creates the topic, after its groups have got their offsets. */
+  async #create(change: RestoreTopicChange, { omitsGroups }: TopicRestoreRequest): Promise<CopiedGroups | undefined> {
+    const { controller, offsets } = this.#options;
+    const { name, topicId } = change.topic;
+    const hasGroups = !omitsGroups && controller.image.featureLevel >= LEVEL.keptJobs;
+    const groups = hasGroups ? await this.#savedGroups(change) : [];
+    const copied = await offsets.commit({ name, topicId }, groups);
+    await executeRestore(this.#options, { ...change, validateOnly: false });
+    // A concurrent attempt, which now fails, may have replaced the offsets with those of its own topic id.
+    await offsets.commit({ name, topicId }, groups).catch(() => undefined);
+    return hasGroups ? copied : undefined;
+  }
+
+  async #savedGroups({ topic: { topicId }, source }: RestoreTopicChange): Promise<readonly GroupPositions[]> {
+    try {
+      return (await readGroupPositions(this.#options.openStore, { topicId, source }, 0, Infinity)).groups;
+    } catch (error) {
+      const advice = 'Try again, choose an older recovery point with --as-of, or restore no offsets with --no-groups';
+      throw new RefusedError(`Cannot read the committed offsets: ${messageOf(error)}. ${advice}`);
     }
   }
 
@@ -237,7 +269,9 @@ export class TopicRestore {
       (wanted === undefined || wanted === origin.point) &&
       (asOfMs === undefined || origin.pointMs <= asOfMs);
     if (restored === undefined || !isMeant(restored)) {
-      throw new Error(`Topic ${name} already exists: choose another name with --as, or delete it first`);
+      throw new Error(
+        `Topic ${name} already exists: choose another name with --as, or stop its clients and delete it first`,
+      );
     }
     const { clusterId: source, point, pointMs } = restored.origin;
     return {
@@ -278,6 +312,8 @@ export class TopicRestore {
     );
     const { topics } = pointMetadata(point.metadata);
     const topic = topics.get(name)!;
+    const isChosen = asOfMs !== undefined || number !== undefined;
+    if (!isChosen && controller.image.topicById(topic.topicId) === undefined) await refuseAmbiguousTopic(folder, topic);
     return {
       address: trimmedAddress(address),
       whole: { folder, point },
@@ -288,17 +324,27 @@ export class TopicRestore {
     };
   }
 
-  #isLeftOut(config: string): boolean {
-    return config === 'iceberg.enable' || (config === 'remote.storage.enable' && this.#options.ownBackup === undefined);
+  /** An export that this cluster rejects, as when another topic has the table by now, does not hold up the records. */
+  async #validChange(
+    restoring: Restoring,
+    exportRefusal?: string,
+  ): Promise<{ readonly change: RestoreTopicChange; readonly leftOut: readonly LeftOutConfig[] }> {
+    const { controller, ownBackup } = this.#options;
+    const { point, topic, name } = restoring;
+    const isReturning = point.clusterId === controller.image.clusterId && name === topic.name;
+    const leftOut = leftOutConfigs(topic.configs, { isReturning, hasBucket: ownBackup !== undefined, exportRefusal });
+    const change = this.#change(restoring, leftOut);
+    try {
+      await executeRestore(this.#options, change);
+      return { change, leftOut };
+    } catch (error) {
+      const isConfig = error instanceof RefusedError && error.errorCode === ErrorCode.INVALID_CONFIG;
+      if (!isConfig || exportRefusal !== undefined) throw error;
+      return this.#validChange(restoring, error.message);
+    }
   }
 
-  #change(restoring: {
-    readonly address: string;
-    readonly point: Point;
-    readonly topic: TopicImage;
-    readonly name: string;
-    readonly replicationFactor: number;
-  }): RestoreTopicChange {
+  #change(restoring: Restoring, leftOut: readonly LeftOutConfig[]): RestoreTopicChange {
     const { address, point, topic, name, replicationFactor } = restoring;
     const { topicId, partitions, configs } = topic;
     const origin = originAt(this.#options, address, point);
@@ -312,7 +358,7 @@ export class TopicRestore {
         replicationFactor,
         assignments: [],
         configs: [...configs]
-          .filter(([config]) => !this.#isLeftOut(config))
+          .filter(([config]) => !leftOut.some((each) => each.name === config))
           .map(([config, value]) => ({ name: config, value })),
       },
       source: {
