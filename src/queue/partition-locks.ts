@@ -17,6 +17,8 @@ const CACHED_BATCHES = 2;
 /** A leader that returns after an outage still has the leases, so the outcome of a finished job is worth keeping. */
 const OUTCOME_KEPT_MS = 3_600_000;
 const NOT_AN_ATTEMPT: Failure = { reason: '', delayMs: 0, isAttempt: false };
+/** A limited group gets the job's permit back. */
+const NOT_STARTED: Failure = { ...NOT_AN_ATTEMPT, delayMs: -1 };
 const NO_ZSTD =
   'The worker takes no more jobs, because they are compressed with zstd. Use Node.js 22.15 or later, or install @toondepauw/node-zstd beside the bundle';
 
@@ -67,7 +69,7 @@ interface Fetched {
 
 export function handBack(lock: Lock): void {
   lock.outcome = 'release';
-  lock.failure = NOT_AN_ATTEMPT;
+  lock.failure = lock.hasStarted ? NOT_AN_ATTEMPT : NOT_STARTED;
 }
 
 export class PartitionLocks {

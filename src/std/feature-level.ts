@@ -88,6 +88,16 @@ export const LEVEL = {
   keptJobs: 18,
   /** One entry appends the copy of a dead job and marks its letter, and a discard can be taken back. */
   copiedLetters: 18,
+  /** A share group stores the offset at which it has started, so that the jobs before it keep their ids. */
+  skippedJobs: 18,
+  /** A schedule remembers the tick of its last job. */
+  previousTicks: 18,
+  /** The brokers give a restored topic's groups their offsets before it appears. */
+  restoredOffsets: 18,
+  /** A restored partition stores where its restored records end. */
+  restoredEnd: 18,
+  /** The backup notes the objects that were found corrupt. */
+  corruptObjects: 18,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -1,6 +1,7 @@
 /** A group's pause and limits in the worker's options, the command line and `flotilla/testing`. */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { startWorker } from '../../src/queue/queue.ts';
 import { builtFile } from '../support/build.ts';
 import { startMailer } from '../support/queue-workers.ts';
 import { clusterForTest, commitOffset } from '../support/testing-package.ts';
@@ -44,6 +45,22 @@ test('a rate limit is shown, lets skipped time pass, and stays until an option r
     isPaused: false,
     limits: { rateLimit: null, concurrency: 3 },
   });
+});
+
+test('the jobs that a stopping worker hands back use up nothing of a rate limit', async () => {
+  const { cluster, add } = await emails();
+  const options = { brokers: cluster.brokers, topic: 'emails', group: 'mailer', concurrency: 4 };
+  let started = 0;
+  await add(20);
+  const first = startWorker({ ...options, rateLimit: { max: 6, perMs: 3_600_000 } }, () => {
+    started++;
+    void first.then((worker) => worker.stop());
+  });
+  await expect.poll(async () => (await first).state, { timeout: 30_000 }).toBe('stopped');
+  expect(started).toBe(1);
+  const second = await startWorker(options, () => started++);
+  await cluster.waitForLag('mailer', 14, { timeout: '20s' }).finally(second.stop);
+  expect(started).toBe(6);
 });
 
 test("a paused group is shown as paused, until doctor's advice is followed", async () => {

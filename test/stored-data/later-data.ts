@@ -15,6 +15,7 @@ import { writeKeptJobs } from './kept-jobs.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 import { writeLetters } from './letter-data.ts';
 import { writeQueue } from './queue-data.ts';
+import { writeRememberedTick } from './schedule-data.ts';
 import { writeSchemas } from './schema-data.ts';
 import { writeLeases, writeShareGroup } from './share-group-data.ts';
 import { writeVetoedTransaction } from './vetoed-transaction.ts';
@@ -46,6 +47,7 @@ export const SINCE = {
   abortBlocks: 17,
   keptJobs: 18,
   copiedLetters: 18,
+  previousTicks: 18,
   jobIds: 17,
   inertClusterConfigs: 17,
 };
@@ -87,6 +89,7 @@ export async function writeLater(
   if (level >= SINCE.jobIds) await writeQueue(port, part);
   if (level >= SINCE.keptJobs) await writeKeptJobs(port, part);
   if (level >= SINCE.copiedLetters) await writeLetters(port, part);
+  if (level >= SINCE.previousTicks && part === 'last') await writeRememberedTick(port);
   if (level >= SINCE.inertClusterConfigs) await setInertConfig(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
 }

@@ -24,6 +24,7 @@ import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-
 import { readLetters } from './letter-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
 import { readQueues } from './queue-data.ts';
+import { namesRememberedTick } from './schedule-data.ts';
 import { readSchemas, registryAt } from './schema-data.ts';
 import { readShareGroups, type ShareGroupData } from './share-group-data.ts';
 
@@ -156,6 +157,7 @@ describe.each(levels)('version %i', (level) => {
     const { id } = await registryAt(port).call<{ id: number }>('POST', '/subjects/new/versions', { schema: '"int"' });
     // The fixture's highest id belongs to a deleted schema.
     expect(id).toBe(schemas ? 13 : 1);
+    if (level >= SINCE.previousTicks) expect(await namesRememberedTick(port)).toBe(true);
     if (delayed) expect(await fetchFreeJobs(port)).toEqual(['4-4#1', '4-4#1']);
   });
 

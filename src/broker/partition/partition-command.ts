@@ -25,9 +25,10 @@
  *     60 to 63         15     see shares/share-command.ts
  *     64               16     see shares/share-command.ts
  *     65 and 66        17     see shares/share-command.ts
- *     67 and 68        18     see shares/share-command.ts
+ *     67 to 69         18     see shares/share-command.ts
  *     75 and 76        18     see shares/letter-command.ts
  *     80 to 84         17     see jobs/job-command.ts
+ *     85               18     see jobs/job-command.ts
  *
  * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1
  * if unknown. It drives producer expiry, and is never less than a time that the leader has applied. Topic settings

@@ -222,11 +222,11 @@ export class PartitionStateMachine implements StateMachine {
     return this.#timeMs;
   }
 
-  /** Records below this offset are exported to Iceberg. Undefined if none ever was. */
   get restoredEnd(): PartitionState['restoredEnd'] {
     return this.#restoredEnd;
   }
 
+  /** Records below this offset are exported to Iceberg. Undefined if none ever was. */
   get exportedOffset(): number | undefined {
     return this.#exportedOffset;
   }

@@ -76,7 +76,7 @@ function delayNote({ topic, scheduled, hasMalformed }: DelayedTopic, prefix = ''
   if (!hasMalformed)
     return `${found}, so its copy needs delayed.delivery.enable=true. A topic that this command creates has it.`;
   const enable = flotillaCommand('topics', 'alter', { operand: prefix + topic }, 'delayed.delivery.enable=true');
-  return `${found}, but also malformed times, which only a topic without delays accepts. Jobs run early unless you run this after the copy and before any worker: ${enable}`;
+  return `${found}, but also malformed times, which a topic with delayed.delivery.enable=true rejects. To keep the jobs until they are due, run this after the copy and before any worker: ${enable}`;
 }
 
 /** The limit is a multiple of its default. */

@@ -291,6 +291,7 @@ export class SharePartition {
       const refusal = this.#refuse(memberId, each);
       if (refusal !== undefined) return refusal;
     }
+    this.permits.noteUnstarted(acknowledgements, this.locks.all);
     const settlements = acknowledgements.flatMap((each) => this.locks.acknowledge(memberId, each));
     if (settlements.length > 0) return { errorCode: await this.#proposer.settle(settlements) };
     return { errorCode: await this.#confirm() };

@@ -157,7 +157,7 @@ export class RestoreSource implements BackupRecords {
         timeMs: origin.timeMs,
         forgetsProducers: false,
         // The point's level is the same for all replicas, and this cluster's is no lower.
-        storesEnd: point.featureLevel >= LEVEL.keptJobs,
+        storesEnd: point.featureLevel >= LEVEL.restoredEnd,
         committed: await readCommittedTransactions({ folder, point }),
         endOf(topicId, partition) {
           const exists = state.topicById(topicId)?.partitions[partition] !== undefined;

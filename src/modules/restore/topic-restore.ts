@@ -179,7 +179,7 @@ export class TopicRestore {
   async #create(change: RestoreTopicChange, { omitsGroups }: TopicRestoreRequest): Promise<CopiedGroups | undefined> {
     const { controller, offsets } = this.#options;
     const { name, topicId } = change.topic;
-    const hasGroups = !omitsGroups && controller.image.featureLevel >= LEVEL.keptJobs;
+    const hasGroups = !omitsGroups && controller.image.featureLevel >= LEVEL.restoredOffsets;
     const groups = hasGroups ? await this.#savedGroups(change) : [];
     const copied = await offsets.commit({ name, topicId }, groups);
     await executeRestore(this.#options, { ...change, validateOnly: false });

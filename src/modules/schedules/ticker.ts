@@ -73,7 +73,7 @@ export class Ticker {
     this.problem = problem;
     if (ticks.length === 0) return restMs - nowMs;
     const batch = records.length === 0 ? new Uint8Array(0) : encodeRecordBatch(records);
-    const kind = this.#host.featureLevel() >= LEVEL.keptJobs ? 'rememberedTick' : 'tick';
+    const kind = this.#host.featureLevel() >= LEVEL.previousTicks ? 'rememberedTick' : 'tick';
     const errorCode = await this.log.proposeJobChange({ kind, nowMs, ticks, batch });
     if (errorCode === ErrorCode.NONE) this.#host.didTick(records.length, ticks.length - records.length);
     if (errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) return 0;

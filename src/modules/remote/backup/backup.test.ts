@@ -80,7 +80,7 @@ it('a corrupt tiered object is reported by plain verifications and by the next l
   const scenario = new Scenario(1);
   const { cluster, time, bucket, folder, logs } = scenario;
   const log = logs[0]!;
-  cluster.featureLevel = LEVEL.keptJobs;
+  cluster.featureLevel = LEVEL.corruptObjects;
   log.append(5, time.wallMs());
   cluster.copy(log, log.now.end);
   await time.runFor(10_000);

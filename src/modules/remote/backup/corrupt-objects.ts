@@ -32,7 +32,7 @@ export class CorruptObjects {
     // Every verification reads the lists anyway.
     const keys = new Set(flaws.filter(({ key, lists }) => lists.at(-1)?.key !== key).map(({ key }) => key));
     for (const key of keys) this.#keys.add(key);
-    if (featureLevel < LEVEL.keptJobs) return;
+    if (featureLevel < LEVEL.corruptObjects) return;
     try {
       for (const key of keys)
         await createObject({ ...environment, store: folder.store }, folder.keyOf(DAMAGED + key), [Buffer.from('\n')]);
