@@ -1,6 +1,8 @@
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest';
 import { PATIENT, startCluster } from '../../test/support/testing-package.ts';
 import { until } from '../../test/support/until.ts';
+import { createClient, parseEndpoints } from '../cli/connection-options.ts';
+import { alterConfigs } from '../client/configs.ts';
 import type { Cluster } from '../testing/testing.d.cts';
 import type { Handler, Job, NewJob, NewSchedule } from './queue.d.cts';
 import { openQueue, RejectJobError, RetryJobError, startWorker } from './queue.ts';
@@ -40,6 +42,21 @@ describe('a job with an id', () => {
     expect((await valuesIn('race')).map(Number).sort((a, b) => a - b)).toEqual([...Array(40).keys()]);
     expect(results.filter(({ isDuplicate }) => isDuplicate === false)).toHaveLength(40);
     expect(new Set(results.map(({ partition, offset }, at) => `${at % 40} ${partition} ${offset}`)).size).toBe(40);
+  });
+
+  test('keeps it when another group starts after it', async (t) => {
+    const { add } = await open(t, 'watched');
+    const worker = await work(t, 'watched');
+    await add([{ id: 'later', value: 'later', delayMs: HOUR_MS }, { value: 'now' }]);
+    await until(() => worker.length === 1);
+    const client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrapServers), timeout: 30 });
+    t.onTestFinished(() => client.close());
+    await alterConfigs(client, { kind: 'group', name: 'watcher' }, [
+      { name: 'share.auto.offset.reset', value: 'latest' },
+    ]);
+    const watcher = await work(t, 'watched', () => {}, 'watcher');
+    await until(() => add({ value: 'new' }).then(() => watcher.length > 0));
+    expect(await add({ id: 'later', value: 'again' })).toMatchObject({ offset: 0, isDuplicate: true });
   });
 
   test('that is a duplicate leaves the other jobs of its call in order', async (t) => {

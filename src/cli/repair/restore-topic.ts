@@ -52,7 +52,8 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
     skipSchemas: options.skipSchemas,
     omitsGroups: options.groups === false,
   };
-  const isLeftToClient = !request.omitsGroups && !dryRun && (await readFeatureLevel(client)).before < LEVEL.restoredOffsets;
+  const isLeftToClient =
+    !request.omitsGroups && !dryRun && (await readFeatureLevel(client)).before < LEVEL.restoredOffsets;
   if (!json) progress('Checking the backup');
   const found = options.strict
     ? await startStrictly(client, request, dryRun)

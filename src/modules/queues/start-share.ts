@@ -6,11 +6,12 @@ import type { Partition } from '../../broker/partition/partition.ts';
 import type { ShareChange } from '../../broker/partition/shares/share-command.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../std/brands.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import { SHARE_CALL_TIMEOUT_MS, START_SHARE } from '../groups/share/share-calls.ts';
 
 export interface StartOptions {
-  readonly cluster: Pick<Cluster, 'refresh' | 'routes'>;
+  readonly cluster: Pick<Cluster, 'refresh' | 'routes' | 'image'>;
   readonly coordinator: BrokerId | undefined;
   readonly configs: () => ShareConfigs;
   readonly nowMs: number;
@@ -37,9 +38,8 @@ export async function startShare(
   if (start === undefined || !log.isReady || log.leaderEpoch !== leaderEpoch) return false;
   // A recovery or a restore may have given the recorded offset to a later record.
   const { endOffset } = log.endOffsetForEpoch(start.leaderEpoch);
-  return (
-    (await changeShare(log, { kind: 'start', groupId, offset: Math.min(start.offset, endOffset) })) === ErrorCode.NONE
-  );
+  const kind = start.offset > 0 && cluster.image.featureLevel >= LEVEL.skippedJobs ? 'startLater' : 'start';
+  return (await changeShare(log, { kind, groupId, offset: Math.min(start.offset, endOffset) })) === ErrorCode.NONE;
 }
 
 export function changeShare(log: Partition, change: ShareChange): Promise<ErrorCode> {

@@ -14,21 +14,26 @@ export class JobProgress {
     this.#groups = groups;
   }
 
-  /** A deleted job counts as finished. */
+  /** A deleted job counts as finished. So does one that all groups have skipped at their start, because none will run it. */
   isFinished(offset: number, runAtMs: number | undefined): boolean {
     if (offset < this.#logStartOffset()) return true;
-    for (const group of this.#groups().values()) if (group.isFinished(offset, runAtMs)) return true;
-    return false;
+    let isOwed = this.#groups().size === 0;
+    for (const group of this.#groups().values()) {
+      if (offset < group.skippedTo) continue;
+      if (group.isFinished(offset, runAtMs)) return true;
+      isOwed = true;
+    }
+    return !isOwed;
   }
 
   /**
    * Whether a job without a delay has yet to start. The offset -1 has no job. A postponed job has got its delivery
-   * back, so only its delay shows that it has started.
+   * back, so only its delay shows that it has started. A group that has skipped the job needs the next tick.
    */
   isWaiting(offset: number): boolean {
-    if (this.isFinished(offset, undefined)) return false;
-    return ![...this.#groups().values()].some(({ unfinished }) =>
-      unfinished.within(spanOf(offset)).some(({ value }) => value.deliveries > 0 || value.details.delayMs > 0),
-    );
+    const hasPassed = (group: ShareState): boolean =>
+      group.isFinished(offset, undefined) ||
+      group.unfinished.within(spanOf(offset)).some(({ value }) => value.deliveries > 0 || value.details.delayMs > 0);
+    return offset >= this.#logStartOffset() && ![...this.#groups().values()].some(hasPassed);
   }
 }

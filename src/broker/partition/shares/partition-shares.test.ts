@@ -94,3 +94,14 @@ it('limits the number of groups', () => {
   apply(shares, { kind: 'delete', groupId: '0' });
   expect(apply(shares, { kind: 'start', groupId, offset: 0 })).toBe(ErrorCode.NONE);
 });
+
+it('keeps traits through checkpoints and resets, and the skipped records until a reset', () => {
+  const shares = new PartitionShares();
+  const stored = () => PartitionShares.decode(shares.encode()).groups.get(groupId);
+  apply(shares, { kind: 'startLater', groupId, offset: 7 });
+  expect(stored()).toMatchObject({ nextOffset: 7, skippedTo: 7, totals: { accepted: 0 } });
+  for (const hasWorkers of [true, false])
+    apply(shares, { kind: 'addTraits', groupId, traits: { hasWorkers, hasDelays: !hasWorkers } });
+  apply(shares, { kind: 'reset', groupId, offset: 3 }, 2);
+  expect(stored()).toMatchObject({ nextOffset: 3, skippedTo: 0, traits: { hasWorkers: true, hasDelays: true } });
+});

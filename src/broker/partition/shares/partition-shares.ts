@@ -33,6 +33,7 @@ const PROGRESS = struct({
   unfinished: list(UNFINISHED),
 });
 const BLOCKS = list(delayBlock);
+const TRAITS = struct({ traits: shareTraits, skippedTo: int64 });
 const MARKS = struct({ handledCount: int64, ranges: list(markedRange) });
 /**
  * From feature level 16, a negated epoch says that blocks of delayed jobs follow the group's progress. From level 17,
@@ -45,12 +46,12 @@ const GROUP: Layout<readonly [groupId: string, ShareState]> = {
     const epoch = blocks.length > 0 ? -state.epoch : state.epoch;
     const hasMarks = state.marks.rangeCount > 0 || state.handledCount > 0;
     const nextOffset = hasMarks ? -1 - state.nextOffset : state.nextOffset;
-    const hasTraits = state.traits !== NO_TRAITS;
+    const hasTraits = state.traits !== NO_TRAITS || state.skippedTo > 0;
     const totals = hasTraits ? { ...state.totals, accepted: -1 - state.totals.accepted } : state.totals;
     PROGRESS.write(writer, { groupId, ...state, epoch, nextOffset, totals, unfinished: state.unfinished.all });
     if (blocks.length > 0) BLOCKS.write(writer, blocks);
     if (hasMarks) MARKS.write(writer, { handledCount: state.handledCount, ranges: state.marks.all });
-    if (hasTraits) shareTraits.write(writer, state.traits);
+    if (hasTraits) TRAITS.write(writer, state);
   },
   read(reader) {
     const { groupId, epoch, nextOffset, metadataIndex, totals, unfinished } = PROGRESS.read(reader);
@@ -65,7 +66,7 @@ const GROUP: Layout<readonly [groupId: string, ShareState]> = {
     }
     if (totals.accepted < 0) {
       state.totals.accepted = -1 - totals.accepted;
-      state.traits = shareTraits.read(reader);
+      Object.assign(state, TRAITS.read(reader));
     }
     return [groupId, state];
   },
@@ -135,11 +136,12 @@ export class PartitionShares {
       default: {
         if (known === undefined && this.#groups.size >= SHARE_GROUPS_PER_PARTITION_MAX)
           return ErrorCode.POLICY_VIOLATION;
-        if (known !== undefined && change.kind === 'start') return ErrorCode.NONE;
+        if (known !== undefined && change.kind !== 'reset') return ErrorCode.NONE;
         const offset = Math.max(startOffset, Math.min(change.offset, endOffset));
         const state = new ShareState(index, offset);
         state.marks = known?.marks ?? state.marks;
         state.traits = known?.traits ?? state.traits;
+        if (change.kind === 'startLater') state.skippedTo = offset;
         this.#groups.set(change.groupId, state);
         return ErrorCode.NONE;
       }

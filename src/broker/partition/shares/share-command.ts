@@ -33,10 +33,12 @@ interface Bodies {
     readonly letters: readonly MarkedLetter[];
   };
   forgetMarks: { readonly groupId: string; readonly beforeMs: number };
-  /** These two need feature level 18. A trait that is set stays set. */
+  /** These need feature level 18. A trait that is set stays set. */
   addTraits: { readonly groupId: string; readonly traits: ShareTraits };
   /** Retention has deleted this many of the group's open dead letters. */
   loseLetters: { readonly groupId: string; readonly count: number; readonly atMs: number };
+  /** Like `start`, but the group remembers that it has skipped the records before the offset. */
+  startLater: Bodies['start'];
 }
 
 export type ShareChange = { [Kind in keyof Bodies]: { readonly kind: Kind } & Bodies[Kind] }[keyof Bodies];
@@ -52,12 +54,14 @@ const KINDS = [
   'forgetMarks',
   'addTraits',
   'loseLetters',
+  'startLater',
 ] as const;
 const groupId = compactString;
 const settlements = repeated(settlement);
 const spans = list(struct({ from: int64, to: int64 }));
 const BODIES: { readonly [Kind in keyof Bodies]: Codec<Bodies[Kind]> } = {
   start: binary(struct({ groupId, offset: int64 })),
+  startLater: binary(struct({ groupId, offset: int64 })),
   reset: binary(struct({ groupId, offset: int64 })),
   delete: binary(struct({ groupId })),
   settle: binary(struct({ groupId, epoch: int64, atMs: int64, metadataIndex: int64, settlements })),

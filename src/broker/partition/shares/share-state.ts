@@ -38,6 +38,8 @@ export class ShareState {
   /** Unlike the rest, they outlast a reset, because the letters do. */
   marks = new LetterMarks();
   traits = NO_TRAITS;
+  /** The group has started at this offset, and has never had the records before it. It is 0 after a reset. */
+  skippedTo = 0;
   /** How many of `totals.dead` have been retried, discarded or resent, or have lost their letters. */
   handledCount = 0;
   /** The partition's time when unfinished records were last deleted. It serves only doctor, and a restart forgets it. */

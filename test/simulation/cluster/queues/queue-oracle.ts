@@ -168,7 +168,7 @@ export class QueueOracle {
     else if (change?.kind === 'reschedule')
       for (const way of ['deferred', 'promoted'] as const) this.coverage[`queues.${way}`]! += sizeOf(change[way]);
     else if (change?.kind === 'reset' || change?.kind === 'delete') ledger.restart(startOffset);
-    else if (change?.kind === 'start' && ledger.startOffset === undefined)
+    else if ((change?.kind === 'start' || change?.kind === 'startLater') && ledger.startOffset === undefined)
       ledger.restart(this.rules.start === 'earliest' ? log.startOffset : startOffset);
     const excess = this.limitChecks?.applied(name, state);
     if (excess !== undefined) this.#fail(excess);
