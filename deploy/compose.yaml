@@ -60,7 +60,8 @@ services:
     pull_policy: never
     restart: unless-stopped
     entrypoint: [flotilla, console]
-    command: [--host, 0.0.0.0, --bootstrap-server, "flotilla-1:19092,flotilla-2:19092,flotilla-3:19092"]
+    # Like the brokers, it needs no login. Remove --no-login before you publish its port to other machines.
+    command: [--host, 0.0.0.0, --no-login, --bootstrap-server, "flotilla-1:19092,flotilla-2:19092,flotilla-3:19092"]
     ports: ["127.0.0.1:8092:8092"]
     depends_on:
       flotilla-1: { condition: service_healthy }

@@ -1,12 +1,12 @@
 /** The console on a real machine. */
 
 import { fileURLToPath } from 'node:url';
-import { readListenerSecurity } from '../cli/client-properties.ts';
+import { type ListenerSecurity, readListenerSecurity } from '../cli/client-properties.ts';
 import { createClient } from '../cli/connection-options.ts';
 import { print } from '../cli/terminal.ts';
 import type { ConsoleOptions, RunningConsole } from '../cli/watch/console.ts';
 import { createApp } from '../console/server/create-app.ts';
-import { Sessions } from '../console/server/sessions.ts';
+import { type LoginMethod, Sessions } from '../console/server/sessions.ts';
 import { readSite, serveSite } from '../node/http/serve-site.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
@@ -19,7 +19,7 @@ export async function serveConsole(options: ConsoleOptions): Promise<RunningCons
   const { commandConfig, host, readOnly, url: urls = [] } = options;
   const { mechanism, tls } = commandConfig ? readListenerSecurity(commandConfig) : {};
   const sessions = new Sessions({
-    needsLogin: mechanism !== undefined,
+    method: loginMethod(options, { mechanism, tls }),
     connect: (login, timeoutMs) =>
       createClient(
         { ...options, timeout: timeoutMs / 1000 },
@@ -47,16 +47,24 @@ export async function serveConsole(options: ConsoleOptions): Promise<RunningCons
     throw new Error(`${formatEndpoint(options)} ${problem}`);
   });
   sessions.start();
-  const risk =
-    mechanism === undefined
-      ? `It has no authentication: anyone who can reach it can read${readOnly ? '' : ' and delete'} records`
-      : 'Passwords reach it unencrypted, unless it is reachable only through a TLS proxy';
+  const origin = urls[0]?.origin ?? `http://${formatEndpoint({ host, port: server.port })}`;
+  const isExposed = mechanism !== undefined && !isLoopback(host);
   return {
-    url: urls[0]?.origin ?? `http://${formatEndpoint({ host, port: server.port })}`,
-    warning: isLoopback(host) ? undefined : risk,
+    url: sessions.linkToken === undefined ? origin : `${origin}/#token=${sessions.linkToken.reveal()}`,
+    warning: isExposed ? 'Passwords reach it unencrypted, unless it is reachable only through a TLS proxy' : undefined,
     close() {
       server.close();
       sessions.close();
     },
   };
+}
+
+/** A console lends its visitors its certificate, and its place in the network if other machines can reach it. */
+function loginMethod({ login, host, url = [] }: ConsoleOptions, { mechanism, tls }: ListenerSecurity): LoginMethod {
+  if (mechanism !== undefined) {
+    if (login === false) throw new Error('With SASL, each user logs in with a password. Remove --no-login');
+    return 'password';
+  }
+  const lendsAccess = tls?.cert !== undefined || !isLoopback(host) || url.length > 0;
+  return lendsAccess && login !== false ? 'token' : 'none';
 }

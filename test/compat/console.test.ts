@@ -13,7 +13,7 @@ import { createTopic, deleteRecords } from '../../src/client/topics.ts';
 import { ACTIONS } from '../../src/console/actions/actions.ts';
 import { STREAMS } from '../../src/console/actions/streams.ts';
 import { createApp } from '../../src/console/server/create-app.ts';
-import { SESSION_MS, Sessions } from '../../src/console/server/sessions.ts';
+import { type LoginMethod, SESSION_MS, Sessions } from '../../src/console/server/sessions.ts';
 import { VIEWS } from '../../src/console/views/views.ts';
 import { BACKGROUND_POLL_MS, POLL_MS } from '../../src/console/watch/poll.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
@@ -41,7 +41,7 @@ afterAll(async () => {
 const registry = () => registryHttp(cluster.registryUrls()[0]!);
 
 /** The test fires the console's timers manually. */
-function openConsole({ isReadOnly = false, needsLogin = false } = {}) {
+function openConsole({ isReadOnly = false, method = 'none' as LoginMethod } = {}) {
   const due = new Map<() => void, number>();
   const timers: Timers = {
     ...nodeTimers,
@@ -52,7 +52,7 @@ function openConsole({ isReadOnly = false, needsLogin = false } = {}) {
   };
   const refuse = () => Promise.reject(new RequestError('Login', ErrorCode.SASL_AUTHENTICATION_FAILED));
   const sessions = new Sessions({
-    needsLogin,
+    method,
     connect: (login) => Object.assign(client.fork(), login?.password.reveal() === 'wrong' ? { metadata: refuse } : {}),
     timers,
     random: nodeRandom,
@@ -181,8 +181,8 @@ it('names the invalid field, and rejects every change when read-only', async () 
 });
 
 it('requires a login, isolates users, and ends streams with their session', async () => {
-  const { post, frame, pass, sessions } = openConsole({ needsLogin: true });
-  expect(await frame('/topics')).toBeNull();
+  const { post, frame, pass, sessions } = openConsole({ method: 'password' });
+  expect(await frame('/topics')).toBe('password');
   for (const name of [...Object.keys(ACTIONS), ...Object.keys(STREAMS).map((each) => `stream/${each}`)])
     expect((await post(name, {})).status, name).toBe(401);
   const logIn = async (user: string, password: string) =>
@@ -201,6 +201,20 @@ it('requires a login, isolates users, and ends streams with their session', asyn
   expect((await post('names', {}, { cookie: second })).status).toBe(200);
   pass(SESSION_MS);
   expect((await post('names', {}, { cookie: second })).status).toBe(401);
+});
+
+it('lends its own connection only for the token of its link', async () => {
+  const { post, frame, sessions } = openConsole({ method: 'token' });
+  const token = sessions.linkToken!.reveal();
+  expect(await frame('/topics')).toBe('token');
+  expect((await post('names', {})).status).toBe(401);
+  for (const wrong of [{ token: '' }, { token: 'x'.repeat(token.length) }, { user: 'first', password: 'right' }])
+    expect((await post('login', wrong)).headers.has('set-cookie')).toBe(false);
+  const logIn = async () => (await post('login', { token })).headers.get('set-cookie')!.split(';')[0];
+  const first = await logIn();
+  await post('logout', {}, { cookie: first });
+  expect((await post('names', {}, { cookie: first })).status).toBe(401);
+  expect((await post('createTopic', { topic: 'linked', partitions: 1 }, { cookie: await logIn() })).status).toBe(200);
 });
 
 it('polls from its start, slowly while no page is open, and not after it is closed', async () => {

@@ -10,11 +10,14 @@ export interface ConsoleOptions extends ConnectionOptions {
   readonly port: number;
   readonly url?: readonly URL[];
   readonly name?: string;
+  /** False with `--no-login`. */
+  readonly login?: boolean;
   readonly readOnly: boolean;
   readonly stuckAfter: number;
 }
 
 export interface RunningConsole {
+  /** It ends with a token if the console needs one. */
   readonly url: string;
   readonly warning: string | undefined;
   close(): void;
@@ -32,6 +35,7 @@ export function addConsoleCommand(program: Command): void {
     .option('--host <ADDRESS>', 'address to listen on', host)
     .option('--port <PORT>', 'port to listen on; 0 picks a free one', wholeNumber(0, 65_535), port)
     .option('--url <URL>', 'public URL of the console, such as that of a proxy (repeatable)', collectUrl)
+    .option('--no-login', 'let everyone who can reach the console use it, and its client certificate')
     .option('--name <NAME>', 'cluster name to display')
     .option('--read-only', 'disable all actions that change the cluster', readOnly)
     .option(

@@ -1,7 +1,7 @@
 /**
  * The console's routes. They serve its own pages and are not a public API.
  *
- *     GET  /PAGE               the page, with its first frame in it
+ *     GET  /PAGE               the page, with its first frame or the method of login in it
  *     GET  /assets/FILE
  *     POST /api/login, /api/logout
  *     POST /api/NAME           one of ACTIONS
@@ -43,7 +43,9 @@ export interface AppOptions {
 const BODY_BYTES_MAX = 4_000_000;
 const REQUESTS_OF_SESSION_MAX = 256;
 const FRAME_SLOT = 'id="frame">';
-const LOGIN = v.object({ user: NAME, password: v.pipe(v.string('Must be a string'), v.maxLength(4096)) });
+const SECRET = v.pipe(v.string('Must be a string'), v.maxLength(4096));
+const LOGIN = v.object({ user: NAME, password: SECRET });
+const LINK_LOGIN = v.object({ token: SECRET });
 const SELF = ["'self'"];
 const NONE = ["'none'"];
 const CONTENT_POLICY = {
@@ -84,6 +86,12 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
     return { session, action, input: await inputOf(c, action.input) };
   }
 
+  async function logIn(c: Exchange): Promise<string> {
+    if (sessions.method === 'token') return sessions.logInByLink((await inputOf(c, LINK_LOGIN)).token.trim());
+    const { user, password } = await inputOf(c, LOGIN);
+    return sessions.logIn({ user, password: new Secret(password) });
+  }
+
   const app = new Hono();
   app.onError((error, c) => c.text(sentenceOf(error), error instanceof HTTPException ? error.status : 422));
   app.use(
@@ -97,8 +105,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
   app.post('*', bodyLimit({ maxSize: BODY_BYTES_MAX, onError: (c) => c.text('A request cannot exceed 4 MB', 413) }));
 
   app.post('/api/login', async (c) => {
-    const { user, password } = await inputOf(c, LOGIN);
-    const token = await sessions.logIn({ user, password: new Secret(password) });
+    const token = await logIn(c);
     const secure = c.req.header('origin')?.startsWith('https:') === true;
     setCookie(c, cookieName(c), token, { httpOnly: true, sameSite: 'Lax', secure, maxAge: SESSION_MS / 1000 });
     return c.json({});
@@ -156,7 +163,8 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
     const { pathname, search } = new URL(c.req.url);
     const href = pathname + search;
     const session = sessionOf(c);
-    const frame = session === undefined ? null : await within(c, session, (context) => firstFrame(href, context));
+    const frame =
+      session === undefined ? sessions.method : await within(c, session, (context) => firstFrame(href, context));
     // Escape "<", so that a name from the cluster cannot close the script element.
     const json = JSON.stringify(frame).replaceAll('<', '\\u003c');
     const page = files.get('index.html')!.replace(FRAME_SLOT, () => FRAME_SLOT + json);

@@ -1,9 +1,13 @@
-/** Login sessions. The console has no users of its own: it authenticates with each user's broker credentials. */
+/**
+ * Login sessions. The console has no users of its own. With SASL it authenticates with each user's broker credentials.
+ * Otherwise all sessions share its connection, and a token from the link that it prints admits them.
+ */
+import { timingSafeEqual } from 'node:crypto';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { RequestError } from '../../client/request-error.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Random, TimerHandle, Timers } from '../../std/environment.ts';
-import type { Secret } from '../../std/secret.ts';
+import { Secret } from '../../std/secret.ts';
 import type { Access } from '../context.ts';
 import { HOUR_MS } from '../format.ts';
 import { ClusterWatch } from '../watch/cluster-watch.ts';
@@ -13,8 +17,10 @@ export interface Login {
   readonly password: Secret;
 }
 
+export type LoginMethod = 'none' | 'token' | 'password';
+
 export interface SessionsOptions {
-  readonly needsLogin: boolean;
+  readonly method: LoginMethod;
   connect(login: Login | undefined, timeoutMs: number): KafkaClient;
   readonly timeoutMs: number;
   readonly timers: Timers;
@@ -29,7 +35,7 @@ export interface Session {
 }
 
 interface UserSession extends Session {
-  readonly password: Secret;
+  readonly password: Secret | undefined;
   readonly expiry: TimerHandle;
 }
 
@@ -39,49 +45,57 @@ const SESSIONS_OF_USER_MAX = 32;
 const LOGINS_AT_ONCE_MAX = 8;
 
 export class Sessions {
+  /** Logs a browser in, for as long as this process runs. */
+  readonly linkToken: Secret | undefined;
   readonly #options: SessionsOptions;
-  readonly #everybody: Session | undefined;
+  /** The console's own connection. With passwords it has none. */
+  readonly #own: Session | undefined;
   readonly #byToken = new Map<string, UserSession>();
   #logins = 0;
 
   constructor(options: SessionsOptions) {
     this.#options = options;
-    if (!options.needsLogin)
-      this.#everybody = {
+    if (options.method === 'token') this.linkToken = new Secret(this.#newToken());
+    if (options.method !== 'password')
+      this.#own = {
         access: this.#accessWith(options.connect(undefined, options.timeoutMs)),
         requests: new Set(),
       };
   }
 
-  /** Begins the history before a page is opened. With logins, a user's history begins with the first page. */
+  get method(): LoginMethod {
+    return this.#options.method;
+  }
+
+  /** Begins the history before a page is opened. With passwords, a user's history begins with the first page. */
   start(): void {
-    void this.#everybody?.access.watch.refresh();
+    void this.#own?.access.watch.refresh();
   }
 
   find(token = ''): Session | undefined {
     if (isWrongPassword(this.#byToken.get(token)?.access.watch.outage?.error)) this.logOut(token);
-    return this.#everybody ?? this.#byToken.get(token);
+    return this.method === 'none' ? this.#own : this.#byToken.get(token);
   }
 
   /** Returns a new session token if the brokers accept the password. */
   async logIn(login: Login): Promise<string> {
-    const { timers, random } = this.#options;
     const { user, password } = login;
     const client = await this.#prove(login);
-    const ofUser = () => [...this.#byToken].filter(([, { access }]) => access.user === user);
-    for (const [index, [token, session]] of ofUser().reverse().entries()) {
-      if (index >= SESSIONS_OF_USER_MAX - 1 || session.password.reveal() !== password.reveal()) this.logOut(token);
-    }
-    const access = ofUser()[0]?.[1].access ?? this.#accessWith(client, login);
+    for (const [token, session] of this.#sessionsWith(user))
+      if (session.password?.reveal() !== password.reveal()) this.logOut(token);
+    const access = this.#sessionsWith(user)[0]?.[1].access ?? this.#accessWith(client, login);
     if (access.client !== client) client.close();
-    const token = Buffer.from(random.bytes(32)).toString('base64url');
-    this.#byToken.set(token, {
-      access,
-      password,
-      requests: new Set(),
-      expiry: timers.after(SESSION_MS, () => this.logOut(token)),
-    });
-    return token;
+    return this.#begin(access, password);
+  }
+
+  /** Returns a new session token for the token of the console's link. */
+  logInByLink(token: string): string {
+    if (this.linkToken === undefined) throw new Error('This console takes no token');
+    const given = Buffer.from(token);
+    const right = Buffer.from(this.linkToken.reveal());
+    if (given.length !== right.length || !timingSafeEqual(given, right))
+      throw new Error('Wrong token. The console prints a new one at each start');
+    return this.#begin(this.#own!.access, undefined);
   }
 
   logOut(token = ''): void {
@@ -89,16 +103,19 @@ export class Sessions {
     if (session === undefined) return;
     this.#byToken.delete(token);
     session.expiry.cancel();
-    this.#end(session);
+    for (const request of session.requests) request.abort();
+    const { access } = session;
+    if (access !== this.#own?.access && this.#sessionsWith(access.user).length === 0) disconnect(access);
   }
 
   close(): void {
     for (const token of this.#byToken.keys()) this.logOut(token);
-    if (this.#everybody !== undefined) this.#end(this.#everybody);
+    for (const request of this.#own?.requests ?? []) request.abort();
+    if (this.#own !== undefined) disconnect(this.#own.access);
   }
 
   async #prove(login: Login): Promise<KafkaClient> {
-    if (!this.#options.needsLogin) throw new Error('This cluster needs no login');
+    if (this.method !== 'password') throw new Error('This console takes no passwords');
     if (this.#logins >= LOGINS_AT_ONCE_MAX) throw new Error('Too many logins at once. Try again in a moment');
     const client = this.#options.connect(login, this.#options.timeoutMs);
     this.#logins++;
@@ -119,12 +136,27 @@ export class Sessions {
     return { user: login?.user, client, watch: new ClusterWatch(watching, this.#options) };
   }
 
-  #end({ access, requests }: Session): void {
-    for (const request of requests) request.abort();
-    if ([...this.#byToken.values()].some((other) => other.access === access)) return;
-    access.client.close();
-    access.watch.close();
+  #begin(access: Access, password: Secret | undefined): string {
+    const token = this.#newToken();
+    const expiry = this.#options.timers.after(SESSION_MS, () => this.logOut(token));
+    this.#byToken.set(token, { access, password, requests: new Set(), expiry });
+    for (const [oldest] of this.#sessionsWith(access.user).slice(0, -SESSIONS_OF_USER_MAX)) this.logOut(oldest);
+    return token;
   }
+
+  /** The oldest comes first. */
+  #sessionsWith(user: string | undefined): [token: string, session: UserSession][] {
+    return [...this.#byToken].filter(([, { access }]) => access.user === user);
+  }
+
+  #newToken(): string {
+    return Buffer.from(this.#options.random.bytes(32)).toString('base64url');
+  }
+}
+
+function disconnect({ client, watch }: Access): void {
+  client.close();
+  watch.close();
 }
 
 function isWrongPassword(error: unknown): boolean {
