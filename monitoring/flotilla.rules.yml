@@ -141,6 +141,29 @@ groups:
             in {{ $value }} partitions.
           runbook_url: docs/alerts/FlotillaGroupBehind.md
 
+      - alert: FlotillaGroupStuck
+        expr: max by (job, group) (flotilla_consumer_group_stuck_partitions) > 0
+        for: 15s
+        labels:
+          severity: warning
+        annotations:
+          summary: A consumer group stands still
+          description: >-
+            Group {{ $labels.group }} has members, but does not commit the records that wait in {{ $value }} partitions.
+            `flotilla doctor` names them.
+          runbook_url: docs/alerts/FlotillaGroupStuck.md
+
+      - alert: FlotillaJobsFailing
+        expr: max by (job, group) (flotilla_share_group_failing) == 1
+        for: 15s
+        labels:
+          severity: warning
+        annotations:
+          summary: A share group fails every attempt
+          description: >-
+            Jobs of {{ $labels.group }} have been failing for over a minute. `flotilla groups describe` shows the reasons.
+          runbook_url: docs/alerts/FlotillaJobsFailing.md
+
       - alert: FlotillaJobsDying
         expr: max by (job, group) (flotilla_share_group_dying) == 1
         for: 2m

@@ -424,6 +424,37 @@ tests:
               runbook_url: docs/alerts/FlotillaLimitNear.md
       - { alertname: FlotillaLimitNear, eval_time: 20m, exp_alerts: [] }
 
+  - name: A consumer stands still, and a queue fails every attempt
+    interval: 1m
+    input_series:
+      - series: 'flotilla_consumer_group_stuck_partitions{job="flotilla", instance="1", group="shipping"}'
+        values: '_x2 2x3 stale'
+      - series: 'flotilla_share_group_failing{job="flotilla", instance="1", group="mailer", topic="emails", partition="0"}'
+        values: '0 0 1x3 0x2'
+    alert_rule_test:
+      - { alertname: FlotillaGroupStuck, eval_time: 1m, exp_alerts: [] }
+      - { alertname: FlotillaJobsFailing, eval_time: 1m, exp_alerts: [] }
+      - alertname: FlotillaGroupStuck
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: flotilla, group: shipping, severity: warning }
+            exp_annotations:
+              summary: A consumer group stands still
+              description: >-
+                Group shipping has members, but does not commit the records that wait in 2 partitions.
+                `flotilla doctor` names them.
+              runbook_url: docs/alerts/FlotillaGroupStuck.md
+      - alertname: FlotillaJobsFailing
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: flotilla, group: mailer, severity: warning }
+            exp_annotations:
+              summary: A share group fails every attempt
+              description: Jobs of mailer have been failing for over a minute. `flotilla groups describe` shows the reasons.
+              runbook_url: docs/alerts/FlotillaJobsFailing.md
+      - { alertname: FlotillaGroupStuck, eval_time: 7m, exp_alerts: [] }
+      - { alertname: FlotillaJobsFailing, eval_time: 7m, exp_alerts: [] }
+
   - name: Jobs die under two leaders
     interval: 1m
     input_series:

@@ -15,7 +15,7 @@ export interface Finding {
   // Older brokers omit the following fields, except for the broker of `broker-away`.
   /** The broker that the finding is about, if it is about one. */
   readonly broker?: number;
-  /** The share group that the finding is about, if it is about one. */
+  /** The group that the finding is about, if it is about one. */
   readonly group?: string;
   /** Up to 100 affected partitions, as `topic-0`. If present, `problem` lists some of them after its last colon. */
   readonly partitions?: readonly string[];

@@ -20,6 +20,7 @@ import { COMPACTED } from '../../src/broker/partition/compaction/log-cleaner.ts'
 import { CROWDED } from '../../src/broker/partition/producers/producer-budget.ts';
 import * as scrub from '../../src/broker/partition/scrub/scrub-peers.ts';
 import { ADOPT, APPOINT, SURVEY } from '../../src/broker/recovery/replica-survey.ts';
+import { NEXT_RECORDS } from '../../src/modules/groups/progress/next-records.ts';
 import { SHARE_OFFSETS, START_SHARE } from '../../src/modules/groups/share/share-calls.ts';
 import { SEES_KEY } from '../../src/modules/lake/topic-exports.ts';
 import * as lake from '../../src/modules/lake/topic-source.ts';
@@ -325,6 +326,11 @@ golden(
   START_SHARE,
   [{ groupId: 'g', topicId: 't', proposed: start }, `{"groupId":"g","topicId":"t","proposed":${START}}`],
   [{ start }, `{"start":${START}}`],
+);
+golden(
+  NEXT_RECORDS,
+  [[{ log: brands.groupId(7), offset: 2, reads: true }], '[{"log":7,"offset":2,"reads":true}]'],
+  [[{ offset: 3, end: 9, isRecord: true }, null], '[{"offset":3,"end":9,"isRecord":true},null]'],
 );
 const usage = { running: 1, held: 2, started: 7, confirmed: 5, wanted: 3 };
 const reports = [{ topicId: 't', partition: 2, leaderEpoch: 4, session: 6, ...usage }];

@@ -154,6 +154,7 @@ function setUp(limits: readonly LimitMeter[] = []) {
   };
   const registry = createMetricsRegistry(sources);
   GROUP_METRICS.register(registry, {
+    stuck: () => [],
     *positions() {
       yield { groupId: 'g"1', topic: 't', partition: 0, committedOffset: 4, highWatermark: 10 };
       yield { groupId: 'g"1', topic: 'elsewhere', partition: 0, committedOffset: 9, highWatermark: undefined };

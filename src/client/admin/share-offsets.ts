@@ -32,6 +32,8 @@ export interface SharePosition extends TopicPartition {
   readonly openDead: number | null;
   /** Many of the recent records were rejected or ran out of attempts. */
   readonly isDying: boolean;
+  /** Present if several records have failed, and none has been accepted for a minute. */
+  readonly isFailing?: true;
   /** Present if the group is paused, or if a limit has made jobs wait within the last minute. */
   readonly heldBy?: ShareHold;
 }
@@ -99,6 +101,7 @@ export function sharePositionsIn({ topics }: Described): SharePosition[] {
         scheduled,
         waitingMs,
         isDying,
+        isFailing,
         handledDead,
       }) => {
         const isOffline = errorCode !== ErrorCode.NONE;
@@ -114,6 +117,7 @@ export function sharePositionsIn({ topics }: Described): SharePosition[] {
           ...delays,
           openDead,
           isDying,
+          ...(isFailing && { isFailing }),
           ...(heldBy && { heldBy: heldBy as ShareHold }),
         };
       },

@@ -96,6 +96,8 @@ export const describeShareGroupOffsetsApi = defineApi({
           heldBy: string('0+', { default: '', tag: 10_005 }),
           /** How many of the dead records have been retried, discarded or resent. */
           handledDead: int64('0+', { default: 0, tag: 10_010 }),
+          /** Several records have failed, and none has been accepted for a minute. */
+          isFailing: bool('0+', { tag: 10_020 }),
         }),
       }),
       ...error,

@@ -2,8 +2,11 @@ import type { Registry } from 'prom-client';
 import type { MetricTable } from '../../broker/metrics/collected-metric.ts';
 import { registerGauge } from '../../broker/metrics/collected-metric.ts';
 import type { GroupCoordinator } from './group-coordinator.ts';
+import type { StandingGroup } from './progress/progress-watch.ts';
 
-type Groups = Pick<GroupCoordinator, 'positions'>;
+interface Groups extends Pick<GroupCoordinator, 'positions'> {
+  stuck(): readonly StandingGroup[];
+}
 
 export const GROUP_METRICS: MetricTable<Groups> = { title: 'Consumer groups', register };
 
@@ -33,5 +36,14 @@ function register(registry: Registry, groups: Groups): void {
       for (const { groupId: group, topic, partition, committedOffset } of groups.positions())
         yield { labels: { group, topic, partition }, value: committedOffset };
     },
+  );
+  registerGauge(
+    registry,
+    {
+      name: 'consumer_group_stuck_partitions',
+      help: 'Partitions in which a record has waited for over a minute without a commit, for groups that are coordinated here, have members and are stuck',
+      watch: 'any',
+    },
+    () => groups.stuck().map(({ groupId: group, partitions }) => ({ labels: { group }, value: partitions.length })),
   );
 }

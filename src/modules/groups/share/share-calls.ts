@@ -29,6 +29,7 @@ export interface ShareResult {
   /** Absent if the group has not started in the partition. */
   readonly progress?: ShareProgress | undefined;
   readonly isDying?: boolean;
+  readonly isFailing?: boolean;
   readonly heldBy?: ShareHold;
   /** The whole milliseconds that the oldest available job has waited, if the topic has delayed delivery. */
   readonly waitingMs?: number;

@@ -15,6 +15,7 @@ const HELD_UP_MS = MINUTE_MS;
 
 export function* jobFindings(shares: readonly SharePartition[]): Generator<Finding> {
   yield* dyingJobs(shares);
+  yield* failingJobs(shares);
   yield* hungJobs(shares);
   yield* oldJobs(shares);
 }
@@ -39,6 +40,24 @@ function* dyingJobs(shares: readonly SharePartition[]): Generator<Finding> {
           : `These jobs stay undone. Their dead letters go to topic ${topic}`,
       ...adviseDescribing(
         `Fix what makes them fail, and ${topic === '' ? 'give the workers a deadLetterTopic' : 'then retry the dead jobs'}. To see the reasons`,
+        first,
+      ),
+    };
+  }
+}
+
+function* failingJobs(shares: readonly SharePartition[]): Generator<Finding> {
+  const streaks = new Map(shares.map((share) => [share, share.health.dying ? undefined : share.health.failing]));
+  for (const { first, about } of byGroup(shares.filter((share) => streaks.get(share) !== undefined))) {
+    const { jobs, durationMs } = streaks.get(first)!;
+    yield {
+      code: 'queue-jobs-failing',
+      severity: 'warning',
+      ...about('fails every attempt'),
+      cause: `In ${partitionName(first)}, ${jobs} jobs have failed and none has succeeded for ${ageText(durationMs)}`,
+      consequence: 'The jobs are retried until they run out of attempts, and then die',
+      ...adviseDescribing(
+        'Fix what makes them fail, or pause the group to save their attempts. To see the reasons',
         first,
       ),
     };

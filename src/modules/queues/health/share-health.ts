@@ -5,6 +5,7 @@ import { LatestFailures } from '../../../kafka-protocol/latest-failures.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import type { ShareHost } from '../share-host.ts';
 import { BacklogAge } from './backlog-age.ts';
+import { FailureStreak, type Streak } from './failure-streak.ts';
 import { LatestReasons } from './latest-reasons.ts';
 import { type Outcomes, RecentOutcomes } from './recent-outcomes.ts';
 
@@ -18,6 +19,7 @@ export class ShareHealth {
   readonly reasons = new LatestReasons();
   readonly #host: ShareHost;
   readonly #outcomes = new RecentOutcomes();
+  readonly #streak = new FailureStreak();
   readonly #backlog = new BacklogAge();
   #deletedCount: number;
   /** When unfinished records were last deleted, on the cluster's clock. It is -1 if that is unknown. */
@@ -34,6 +36,13 @@ export class ShareHealth {
     return this.#outcomes.dying(this.#host.clock.monotonicMs());
   }
 
+  /** The current streak of failures, if every attempt fails. A paused group makes none. */
+  get failing(): Streak | undefined {
+    const { clock, configs } = this.#host;
+    const streak = this.#streak.failing(this.#outcomes.accepted, clock.monotonicMs());
+    return streak && !configs()['share.delivery.paused'] ? streak : undefined;
+  }
+
   /** The monotonic time at which the oldest undelivered record arrived, or at which this leader first saw it. */
   get backlogSinceMs(): number | undefined {
     return this.#backlog.sinceMs;
@@ -48,10 +57,12 @@ export class ShareHealth {
   /** Gets the settlements once they are applied, each with its reason. */
   noteSettled(settlements: readonly Settlement[]): void {
     const { clock, stampMs } = this.#host;
+    const nowMs = clock.monotonicMs();
     const outcomes: Outcomes = { ended: 0, dead: 0 };
     for (const settlement of settlements) {
       const { from, to, outcome, details } = settlement;
       this.reasons.note(settlement);
+      this.#streak.note(settlement, nowMs);
       const attempts = to - from;
       const dead = outcome === 'rejected' || outcome === 'exhausted' ? attempts : 0;
       outcomes.ended += outcome === 'accepted' ? attempts : dead;
@@ -59,7 +70,7 @@ export class ShareHealth {
       if (dead > 0 || outcome === 'released')
         this.failures.add({ reason: details.reason, attempts, dead, offset: to - 1, timeMs: stampMs() });
     }
-    this.#outcomes.add(outcomes, clock.monotonicMs());
+    this.#outcomes.add(outcomes, nowMs);
   }
 
   /** Gets the offsets that have never been delivered, whenever the log has changed. */
