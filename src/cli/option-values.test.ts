@@ -24,8 +24,15 @@ describe('option values', () => {
     ['retention.ms=7d', '604800000'],
     ['retention.ms=-1', '-1'],
     ['retention.bytes=7m', '7m'],
+    ['retention.bytes=7MB', '7000000'],
+    ['retention.ms=', null],
+    ['cleanup.policy=[]', ''],
   ])('passes the config %s on as %s', (text, value) => {
     expect(collectConfig(text)).toMatchObject([{ value }]);
+  });
+
+  it('does not take an empty cleanup.policy, which keeps all records, for a reset', () => {
+    expect(() => collectConfig('cleanup.policy=')).toThrow('cleanup.policy=[]');
   });
 
   it.each(['', '-1', '1.5', '0x10', '1e3', '8', 'seven'])('rejects "%s" as a whole number from 1 to 7', (text) => {

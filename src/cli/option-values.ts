@@ -4,6 +4,7 @@ import { InvalidArgumentError } from 'commander';
 import type { ConfigChange } from '../client/configs.ts';
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../kafka-protocol/sasl/scram-keys.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { DURATION, quantityOf } from '../std/quantities.ts';
 import { parseWrittenDate } from './written-date.ts';
 
 export function wholeNumber(least: number, most = Number.MAX_SAFE_INTEGER): (text: string) => number {
@@ -76,24 +77,27 @@ export function keyAndValue(text: string): readonly [key: string, value: string]
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** `KEY=` resets the config to its default. A config in milliseconds also takes a duration, such as `7d`. */
+/** `KEY=` resets the config to its default, and `KEY=[]` makes it empty. Durations and sizes may have units. */
 export function collectConfig(text: string, previous: readonly ConfigChange[] = []): ConfigChange[] {
   const [name, value] = keyAndValue(text);
-  const durationMs = name.endsWith('.ms') ? durationOf(value) : undefined;
-  return [...previous, { name, value: value === '' ? null : `${durationMs ?? value}` }];
+  if (name === 'cleanup.policy' && value === '') {
+    throw new InvalidArgumentError(
+      'Write cleanup.policy=[] to keep all records, or use flotilla configs reset for the default, which may delete them.',
+    );
+  }
+  const stored = value === '[]' ? '' : `${quantityOf(name)?.parse(value) ?? value}`;
+  return [...previous, { name, value: value === '' ? null : stored }];
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
 function durationOf(text: string): number | undefined {
-  const [, amount, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
-  return unit === undefined ? undefined : Number(amount) * UNIT_MS[unit]!;
+  const durationMs = Number(DURATION.parse(text));
+  return Number.isSafeInteger(durationMs) ? durationMs : undefined;
 }
 
 export function duration(text: string): number {
   const durationMs = durationOf(text);
   if (durationMs !== undefined) return durationMs;
-  throw new InvalidArgumentError('Expected a duration such as 90s, 15m, 2h or 7d.');
+  throw new InvalidArgumentError(`Expected a duration such as ${DURATION.examples}.`);
 }
 
 /** Milliseconds since 1970 have 13 digits from 2001 to 2286. */

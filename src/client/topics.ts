@@ -1,3 +1,4 @@
+import { ZERO_UUID } from '../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { isInternalTopic } from '../kafka-protocol/internal-topics.ts';
 import { createPartitionsApi } from '../kafka-protocol/messages/create-partitions.ts';
@@ -8,7 +9,7 @@ import type { ConfigChange } from './configs.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { askLeaders, errorOf } from './leaders.ts';
 import { expectNone } from './request-error.ts';
-import { nameOf, perTopic, type TopicPartition } from './topic-partition.ts';
+import { nameOf, partitionsOf, perTopic, type TopicPartition } from './topic-partition.ts';
 
 /** Omitted values use the cluster's defaults. */
 export interface NewTopic {
@@ -51,6 +52,31 @@ export async function deleteTopics(client: KafkaClient, names: readonly string[]
     const isKept = errorCode === ErrorCode.NONE && isInternalTopic(name ?? '') && Boolean(errorMessage);
     expectNone(`Topic ${name}`, isKept ? ErrorCode.INVALID_TOPIC_EXCEPTION : errorCode, errorMessage);
   }
+}
+
+/** It tells a topic from a later one of the same name. */
+export async function topicIdOf(client: KafkaClient, name: string): Promise<string> {
+  await partitionsOf(client, name);
+  return (await client.metadata([name])).topics[0]!.topicId;
+}
+
+/** Throws unless the topic is still the one that a dry run or a question has shown. */
+export async function expectSameTopic(client: KafkaClient, name: string, topicId: string): Promise<void> {
+  if ((await topicIdOf(client, name)) !== topicId) throw replaced(name);
+}
+
+/** Spares a topic that has taken the name since `topicId` was read. */
+export async function deleteTopic(client: KafkaClient, name: string, topicId: string): Promise<void> {
+  // Only by name does a broker say that it keeps an internal topic. Kafka before 2.8 has no ids.
+  if (isInternalTopic(name) || topicId === ZERO_UUID) return deleteTopics(client, [name]);
+  const body = { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: client.timeoutMs };
+  const { errorCode, errorMessage } = (await client.askController({ api: deleteTopicsApi, body })).responses[0]!;
+  if (errorCode === ErrorCode.UNKNOWN_TOPIC_ID) throw replaced(name);
+  expectNone(`Topic ${name}`, errorCode, errorMessage);
+}
+
+function replaced(name: string): Error {
+  return new Error(`Topic ${name} has been deleted or replaced meanwhile, so nothing was changed`);
 }
 
 /** Deletes the records before each offset. Returns each partition's new start offset or its error, in order. */

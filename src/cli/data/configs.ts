@@ -8,6 +8,8 @@ import {
   expectKnownConfigs,
 } from '../../client/configs.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
+import { planRetention, type RetentionPlan, type UnknownRetention } from '../../client/operations/retention-plan.ts';
+import { counted } from '../../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
 import { collectConfig, wholeNumber } from '../option-values.ts';
 import { type Column, print, show } from '../terminal.ts';
@@ -109,5 +111,15 @@ async function change(client: KafkaClient, changes: readonly ConfigChange[], opt
   });
   show(options, changed, CHANGES);
   warnOfCodec(changes);
-  if (options.dryRun && !options.json) print('\nDry run: the change is valid. Nothing was changed.');
+  if (!options.dryRun || options.json) return;
+  const plan = resource.kind === 'topic' ? await planRetention(client, resource.name, configs, changes) : undefined;
+  if (plan !== undefined) print(`\n${lossText(plan)}`);
+  print('\nDry run: the change is valid. Nothing was changed.');
+}
+
+function lossText(plan: RetentionPlan | UnknownRetention): string {
+  if ('unknown' in plan) return `Retention may delete records, which cannot be counted: ${plan.unknown}`;
+  const records = plan.expiries.reduce((sum, { from, to }) => sum + to - from, 0);
+  if (records === 0) return 'No record would expire now.';
+  return `Retention would delete ${plan.isEstimate ? 'about' : 'up to'} ${counted(records, 'record')}.`;
 }

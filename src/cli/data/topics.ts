@@ -2,8 +2,7 @@ import { Argument, type Command } from 'commander';
 import { alterConfigs, type ConfigChange, describeConfigs, expectKnownConfigs } from '../../client/configs.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { RequestError } from '../../client/request-error.ts';
-import { partitionsOf } from '../../client/topic-partition.ts';
-import { createTopic, deleteTopics, setPartitionCount } from '../../client/topics.ts';
+import { createTopic, deleteTopic, setPartitionCount, topicIdOf } from '../../client/topics.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { counted } from '../../std/counted.ts';
 import { type DeletionOptions, YES_OPTION } from '../confirm-deletion.ts';
@@ -60,8 +59,8 @@ export function addTopicCommands(program: Command): void {
       withClient(options, (client) =>
         deleteEach(names, options, {
           contents: 'all records',
-          check: (name) => partitionsOf(client, name),
-          delete: (name) => deleteTopics(client, [name]),
+          check: (name) => topicIdOf(client, name),
+          delete: (name, topicId) => deleteTopic(client, name, topicId),
         }),
       ),
     );

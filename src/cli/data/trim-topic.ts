@@ -5,7 +5,7 @@ import { delayModeIn } from '../../client/expect-delays.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { requireOffsets } from '../../client/list-offsets.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
-import { deleteRecords } from '../../client/topics.ts';
+import { deleteRecords, expectSameTopic, topicIdOf } from '../../client/topics.ts';
 import { counted } from '../../std/counted.ts';
 import { confirmDeletion, type DeletionOptions, YES_OPTION } from '../confirm-deletion.ts';
 import { addConnectionOptions, withClient } from '../connection-options.ts';
@@ -61,6 +61,7 @@ export function addTrimCommand(topics: Command): void {
 
 async function trim(client: KafkaClient, topic: string, options: TrimOptions): Promise<void> {
   const { dryRun, json } = options;
+  const topicId = await topicIdOf(client, topic);
   const cuts = await plan(client, topic, options);
   const configs = await visibleTopicConfigs(client, topic);
   checkConfigs(topic, configs);
@@ -70,6 +71,7 @@ async function trim(client: KafkaClient, topic: string, options: TrimOptions): P
   if (delayModeIn(configs) !== 'false') await warnOfScheduled(client, topic, cuts);
   if (!dryRun && records > 0) {
     await confirmDeletion(what, options);
+    await expectSameTopic(client, topic, topicId);
     await apply(client, topic, cuts);
   }
   if (json) print(JSON.stringify({ topic, records, partitions: cuts, isDone: !dryRun }));

@@ -15,6 +15,8 @@ export interface GroupLimits {
   readonly concurrency: number | null;
 }
 
+export type LimitChanges = { readonly [Name in keyof GroupLimits]?: GroupLimits[Name] | undefined };
+
 /** Null if the cluster lacks the configs. */
 export function limitsIn(configs: readonly Config[]): GroupLimits | null {
   if (textOf(configs, LIMIT_CONFIGS.rateMax) === '') return null;
@@ -39,15 +41,23 @@ export function setGroupPaused(client: KafkaClient, group: string, isPaused: boo
   return alterConfigs(client, { kind: 'group', name: group }, [change]);
 }
 
-export function setGroupLimits(client: KafkaClient, group: string, limits: GroupLimits): Promise<void> {
+/** A limit that is undefined stays as it is. */
+export function setGroupLimits(
+  client: KafkaClient,
+  group: string,
+  { rateLimit, concurrency }: LimitChanges,
+): Promise<void> {
   const change = (name: string, value: number | null = null): ConfigChange => ({
     name,
     value: value?.toString() ?? null,
   });
+  const ofRate = [
+    change(LIMIT_CONFIGS.rateMax, rateLimit?.max),
+    change(LIMIT_CONFIGS.rateIntervalMs, rateLimit?.perMs),
+  ];
   return alterConfigs(client, { kind: 'group', name: group }, [
-    change(LIMIT_CONFIGS.rateMax, limits.rateLimit?.max),
-    change(LIMIT_CONFIGS.rateIntervalMs, limits.rateLimit?.perMs),
-    change(LIMIT_CONFIGS.concurrency, limits.concurrency),
+    ...(rateLimit === undefined ? [] : ofRate),
+    ...(concurrency === undefined ? [] : [change(LIMIT_CONFIGS.concurrency, concurrency)]),
   ]);
 }
 

@@ -89,7 +89,8 @@ export async function planReset(client: KafkaClient, group: string, reset: Reset
   return { ...plan, isShareGroup: true, scheduledSkipped };
 }
 
-async function offsetsOf(
+/** A consumer group's committed offsets, or a share group's start offsets. Throws if a `needed` one is unknown. */
+export async function offsetsOf(
   client: KafkaClient,
   group: string,
   type: DescribedGroup['type'],
@@ -103,9 +104,9 @@ async function offsetsOf(
   return startOffsetsIn(positions);
 }
 
-/** Positive for a move forward. Counts only offsets within the partition's range. */
+/** Positive for a move forward. Counts only offsets within the partition's range, from its start if there is no commit. */
 export function distanceOf(move: Move): number {
-  return move.from === null ? 0 : move.to - within(move.from, move);
+  return move.to - within(move.from ?? move.start, move);
 }
 
 /**
