@@ -54,6 +54,12 @@ export function listed(names: readonly (string | number)[], most = 3): string {
   return names.length <= most ? shown : `${shown} and ${whole(names.length - most)} more`;
 }
 
+/** `a, b`, `none`, or `unknown` if there may be groups that the console has not heard of. */
+export function readersText({ groups, isComplete }: { groups: readonly string[]; isComplete: boolean }): string {
+  if (groups.length === 0) return isComplete ? 'none' : 'unknown';
+  return `${listed(groups)}${isComplete ? '' : ', and perhaps others'}`;
+}
+
 /** For the start of a sentence: `Two`, `14`. */
 export function spelled(count: number): string {
   return ['No', 'One', 'Two', 'Three', 'Four', 'Five', 'Six', 'Seven', 'Eight', 'Nine'][count] ?? whole(count);

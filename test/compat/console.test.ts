@@ -3,15 +3,17 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
 import { recordFromJson } from '../../src/cli/data/record-json.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/admin/group-positions.ts';
+import { alterConfigs } from '../../src/client/configs.ts';
 import { readPartitions } from '../../src/client/consumer/read-partitions.ts';
 import type { KafkaClient } from '../../src/client/kafka-client.ts';
 import { requireOffsets } from '../../src/client/list-offsets.ts';
 import type { OutgoingRecord } from '../../src/client/outgoing-record.ts';
 import { Producer } from '../../src/client/producer.ts';
 import { RequestError } from '../../src/client/request-error.ts';
-import { createTopic, deleteRecords } from '../../src/client/topics.ts';
+import { createTopic, deleteRecords, deleteTopic } from '../../src/client/topics.ts';
 import { ACTIONS } from '../../src/console/actions/actions.ts';
 import { STREAMS } from '../../src/console/actions/streams.ts';
+import { DAY_MS } from '../../src/console/format.ts';
 import { createApp } from '../../src/console/server/create-app.ts';
 import { type LoginMethod, SESSION_MS, Sessions } from '../../src/console/server/sessions.ts';
 import { VIEWS } from '../../src/console/views/views.ts';
@@ -111,7 +113,7 @@ function openConsole({ isReadOnly = false, method = 'none' as LoginMethod } = {}
 }
 
 it('writes, finds and skips a record, and has data for every page', async () => {
-  const { post, frame, logged } = openConsole();
+  const { post, call, frame, logged } = openConsole();
   const [topic, value, odd] = ['orders', '{"id":9223372036854775807}', '</script>$&'];
   await post('createTopic', { topic, partitions: 1 });
   for (const group of [topic, odd]) await commitOffsets(client, group, [{ topic, partition: 0, offset: 0 }]);
@@ -131,7 +133,8 @@ it('writes, finds and skips a record, and has data for every page', async () => 
   expect(await committedOffsets(client, odd)).toMatchObject([{ offset: 0 }]);
   await post('applyReset', { ...plan, waits: false });
   expect(await committedOffsets(client, odd)).toMatchObject([{ offset: 1 }]);
-  expect(await (await post('deleteTopic', { topic, ifUnused: true })).text()).toContain('was kept: it now has records');
+  const { topicId } = await call('planDeletion', { topic });
+  await expect(call('deleteTopic', { topic, topicId, ends: [0] })).rejects.toThrow('was kept');
   expect(logged).toHaveLength(3);
 });
 
@@ -283,6 +286,57 @@ it('exports every match byte for byte, and fails if a record is missing', async 
   await expect(part(1500, 1505)).rejects.toThrow('could be read only up to offset 1504');
 });
 
+it('leaves out the records before the time of a search, wherever they are in the log', async () => {
+  const { items, exported } = openConsole();
+  const [topic, startMs] = ['unordered', Date.now() - 60_000];
+  await fill(topic, []);
+  const records = [0, 1, 5, 2, 3, 6, 1, 7].map((second) => ({ value: null, timestamp: startMs + 1000 * second }));
+  await (await Producer.open(client, topic)).send(records);
+  const search = { ...ALL, topic, from: 'time', at: startMs + 4000 };
+  expect((await items('search', search)).flatMap(({ rows }) => rows)).toHaveLength(3);
+  expect(await exported(search)).toHaveLength(3);
+});
+
+it('deletes a topic or a group, and changes a config, only as its dry run has shown', async () => {
+  const { call } = openConsole();
+  const topic = 'guarded';
+  await fill(topic, []);
+  const deletion = { topic, ...(await call('planDeletion', { topic })) };
+  const setting = { topic, name: 'retention.ms', value: '1000' };
+  const { seen } = await call('planSetting', setting);
+  await (await Producer.open(client, topic)).send([{ value: null, timestamp: Date.now() - 60_000 }]);
+  await expect(call('deleteTopic', deletion)).rejects.toThrow('its records have changed');
+  await expect(call('changeSetting', { ...setting, seen })).rejects.toThrow('records would now expire');
+  await call('changeSetting', { ...setting, value: '-1', seen });
+  await expect(call('changeSetting', { ...setting, seen })).rejects.toThrow('has meanwhile become no limit');
+
+  await commitOffsets(client, 'guard', [{ topic, partition: 0, offset: 1 }]);
+  const offsets = [{ topic, partition: 0, offset: 0 }];
+  await expect(call('deleteGroup', { group: 'guard', offsets })).rejects.toThrow('offset in guarded-0 has changed');
+
+  await call('deleteTopic', { ...deletion, ends: undefined });
+  await fill(topic, []);
+  await expect(call('deleteTopic', deletion)).rejects.toThrow('replaced meanwhile');
+  await expect(deleteTopic(client, topic, deletion.topicId)).rejects.toThrow('replaced meanwhile');
+});
+
+it('counts what a size limit, a policy and a reset to the default leave to retention', async () => {
+  const { call } = openConsole();
+  const topic = 'aged';
+  await createTopic(client, topic, { partitions: 1, configs: [{ name: 'retention.ms', value: '-1' }] });
+  const daysOld = (days: number) => ({ value: Buffer.alloc(1000), timestamp: Date.now() - days * DAY_MS });
+  await (await Producer.open(client, topic)).send([9, 8, 2, 1].map(daysOld));
+  const lossOf = async (name: string, value: string | null) => (await call('planSetting', { topic, name, value })).loss;
+  expect(await lossOf('retention.ms', null)).toMatchObject({ records: 2, isEstimate: false });
+  expect(await lossOf('retention.bytes', '1500')).toMatchObject({ records: 3, isEstimate: true });
+  expect(await lossOf('retention.bytes', '1000000')).toMatchObject({ records: 0 });
+  await alterConfigs(client, { kind: 'topic', name: topic }, [
+    { name: 'cleanup.policy', value: '' },
+    { name: 'retention.ms', value: `${DAY_MS / 2}` },
+  ]);
+  expect(await lossOf('cleanup.policy', null)).toMatchObject({ records: 4 });
+});
+
 it('sends exact copies to another topic, and writes a tombstone with headers to a partition', async () => {
   const { call } = openConsole();
   const topic = 'retried';
@@ -306,7 +360,11 @@ it('empties a topic only up to its dry run, and spares a new topic of the same n
   await commitOffsets(client, 'slow', [{ topic, partition: 0, offset: 1 }]);
   await sessions.find()!.access.watch.refresh();
   const plan = { topic, ...(await call('planEmpty', { topic })) };
-  expect(plan).toMatchObject({ count: { records: 3, isExact: true }, unreadBy: ['slow'], hasOpenTransaction: false });
+  expect(plan).toMatchObject({
+    count: { records: 3, isExact: true },
+    unreadBy: { groups: ['slow'] },
+    hasOpenTransaction: false,
+  });
   await call('writeRecord', { topic, partition: 0, key: '', value: 'n' });
   const spans = [plan.spans[0], { partition: 1, from: 0, to: 9 }];
   await expect(call('emptyTopic', { ...plan, spans })).rejects.toThrow('Try again for partition 1');
@@ -314,9 +372,9 @@ it('empties a topic only up to its dry run, and spares a new topic of the same n
   await call('emptyTopic', plan);
   expect([await stored(topic, 0), await stored(topic, 1)]).toEqual([[[null, '6e', []]], []]);
 
-  await call('deleteTopic', { topic, ifUnused: false });
+  await call('deleteTopic', plan);
   await fill(topic, records, 2);
-  await expect(call('emptyTopic', plan)).rejects.toThrow('replaced since the dry run');
+  await expect(call('emptyTopic', plan)).rejects.toThrow('replaced meanwhile');
   expect(await stored(topic)).toHaveLength(2);
 });
 
@@ -340,7 +398,7 @@ it('tells the outcome of transactions before and after an open one, and counts n
   for (const text of ['', 'absent']) expect((await items('search', { ...ALL, topic, text })).at(-1).searched).toBe(5);
   await commitOffsets(client, 'audit', [{ topic, partition: 0, offset: end }]);
   expect(await call('planReset', { group: 'audit', target: { kind: 'earliest' } })).toMatchObject({ repeated: 5 });
-  expect(await call('recordCount', { topic })).toEqual({ records: 5, isExact: true });
+  expect((await call('planDeletion', { topic })).count).toEqual({ records: 5, isExact: true });
   expect(await call('planEmpty', { topic })).toMatchObject({ count: { records: 5 }, hasOpenTransaction: true });
   expect((await call('planSetting', { topic, name: 'retention.ms', value: '1' })).loss?.records).toBe(5);
   expect((await exported({ topic })).map(({ key }) => `${key}`)).toEqual(['0', '4']);

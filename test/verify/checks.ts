@@ -266,12 +266,14 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     },
   },
   console: {
-    minutes: 4,
+    minutes: 7,
     needs: ['apt-get'],
     note: 'leaves screenshots in dist/screenshots',
     tests: [
       'states',
       'stories',
+      'confirmations',
+      'unknowns',
       'records',
       'queues',
       'jobs',

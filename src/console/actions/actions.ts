@@ -6,6 +6,7 @@ import { GROUP_ACTIONS } from './group-actions.ts';
 import { JOB_ACTIONS } from './job-actions.ts';
 import { LAKE_ACTIONS } from './lake-actions.ts';
 import { RECORD_ACTIONS } from './record-actions.ts';
+import { SETTING_ACTIONS } from './setting-actions.ts';
 import { TOPIC_ACTIONS } from './topic-actions.ts';
 import { TRANSACTION_ACTIONS } from './transaction-actions.ts';
 
@@ -22,6 +23,7 @@ export const ACTIONS = {
   ...JOB_ACTIONS,
   ...LAKE_ACTIONS,
   ...RECORD_ACTIONS,
+  ...SETTING_ACTIONS,
   ...TOPIC_ACTIONS,
   ...TRANSACTION_ACTIONS,
 };

@@ -1,15 +1,15 @@
 /** Empties a topic up to the offsets of its dry run, so records that arrive in between are kept. */
 import * as v from 'valibot';
 import { visibleTopicConfigs } from '../../client/configs.ts';
-import type { KafkaClient } from '../../client/kafka-client.ts';
 import { requireOffsets } from '../../client/list-offsets.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
-import { deleteRecords } from '../../client/topics.ts';
+import { deleteRecords, expectSameTopic, topicIdOf } from '../../client/topics.ts';
 import { counted, listed } from '../format.ts';
 import { countRecords } from '../records/count-records.ts';
 import { sentenceOf } from '../sentence-of.ts';
 import { sum } from '../sum.ts';
 import { change, NAME, PartialChange, question, SPANS } from './action.ts';
+import { unreadBy } from './unread-by.ts';
 
 export const EMPTY_ACTIONS = {
   planEmpty: question(v.object({ topic: NAME }), async ({ topic }, context) => {
@@ -17,7 +17,7 @@ export const EMPTY_ACTIONS = {
       client,
       watch: { picture },
     } = context;
-    const topicId = await idOf(client, topic);
+    const topicId = await topicIdOf(client, topic);
     const partitions = await partitionsOf(client, topic);
     const starts = await requireOffsets(client, partitions, 'earliest');
     const ends = await requireOffsets(client, partitions, 'latest');
@@ -30,15 +30,11 @@ export const EMPTY_ACTIONS = {
     const configs = await visibleTopicConfigs(client, topic);
     const exported = picture?.look.exports.find((each) => each.topic === topic);
     const isExported = exported !== undefined || configs.get('iceberg.enable') === 'true';
-    const unread = [...(picture?.history.groups ?? [])].filter(([, { positions }]) => {
-      const next = new Map(positions.filter((each) => each.topic === topic).map((each) => [each.partition, each.next]));
-      return next.size > 0 && after((partition) => next.get(partition) ?? 0) > 0;
-    });
     return {
       topicId,
       spans,
       count: await countRecords(topic, spans, context),
-      unreadBy: unread.map(([group]) => group),
+      unreadBy: unreadBy(topic, spans, context),
       hasOpenTransaction: after((partition) => stableEnds[partition]) > 0,
       /** Undefined if this user may not see the configs. */
       policy: configs.get('cleanup.policy')?.trim(),
@@ -51,8 +47,7 @@ export const EMPTY_ACTIONS = {
   emptyTopic: change(
     v.object({ topic: NAME, topicId: NAME, spans: v.pipe(SPANS, v.nonEmpty('The topic is already empty')) }),
     async ({ topic, topicId, spans }, { client }) => {
-      if ((await idOf(client, topic)) !== topicId)
-        throw new Error(`Nothing was deleted: ${topic} has been deleted or replaced since the dry run`);
+      await expectSameTopic(client, topic, topicId);
       const outcomes = await deleteRecords(
         client,
         spans.map(({ partition, to }) => ({ topic, partition, offset: to })),
@@ -66,7 +61,3 @@ export const EMPTY_ACTIONS = {
     },
   ),
 };
-
-async function idOf(client: KafkaClient, topic: string): Promise<string> {
-  return (await client.metadata([topic])).topics[0]!.topicId;
-}

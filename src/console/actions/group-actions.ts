@@ -1,14 +1,15 @@
 import * as v from 'valibot';
-import { setGroupLimits, setGroupPaused } from '../../client/admin/group-limits.ts';
-import { deleteGroup } from '../../client/admin/groups.ts';
+import { limitsIn, setGroupLimits, setGroupPaused } from '../../client/admin/group-limits.ts';
+import { deleteGroup, describeGroup } from '../../client/admin/groups.ts';
+import { describeConfigs } from '../../client/configs.ts';
 import { resendDeadLetters } from '../../client/operations/dead-letters/resend.ts';
 import { PartlyHandledError } from '../../client/operations/jobs/handle-dead-jobs.ts';
-import { applyReset, planReset } from '../../client/operations/reset-plan.ts';
-import { partitionsOf } from '../../client/topic-partition.ts';
+import { applyReset, offsetsOf, planReset } from '../../client/operations/reset-plan.ts';
+import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
 import { counted, listed, MINUTE_MS, whole } from '../format.ts';
 import { limitTexts } from '../limit-texts.ts';
 import { countMoves } from '../records/count-moves.ts';
-import { change, INDEX, NAME, OFFSET, PartialChange, question } from './action.ts';
+import { change, INDEX, LETTER_ENDS, NAME, OFFSET, PartialChange, question } from './action.ts';
 
 const TARGET = v.variant('kind', [
   v.object({ kind: v.picklist(['earliest', 'latest']) }),
@@ -16,6 +17,9 @@ const TARGET = v.variant('kind', [
   v.object({ kind: v.literal('offset'), offset: OFFSET }),
 ]);
 const MOVE = v.object({ topic: NAME, partition: INDEX, from: v.nullable(OFFSET), to: OFFSET });
+const COMMITTED = v.object({ topic: NAME, partition: INDEX, offset: OFFSET });
+/** A dry run on Kafka has no ends. */
+const RESEND = v.object({ group: NAME, until: v.optional(LETTER_ENDS) });
 const AT_LEAST_ONE = 'Enter a whole number from 1 to 2,147,483,647, or nothing for no limit';
 const LIMIT = v.pipe(
   v.number(AT_LEAST_ONE),
@@ -55,10 +59,10 @@ export const GROUP_ACTIONS = {
     resendDeadLetters(client, group, { isDryRun: true, signal }),
   ),
 
-  resendDeadLetters: change(v.object({ group: NAME }), async ({ group }, { client, signal }) => {
+  resendDeadLetters: change(RESEND, async ({ group, until }, { client, signal }) => {
     try {
-      const { records, topics, skipped } = await resendDeadLetters(client, group, { isDryRun: false, signal });
-      const to = topics.length === 0 ? '' : ` to ${listed(topics.map((topic) => `\`${topic}\``))}`;
+      const { records, topics, skipped } = await resendDeadLetters(client, group, { isDryRun: false, until, signal });
+      const to = topics.length === 0 ? '' : `, with copies in ${listed(topics.map((topic) => `\`${topic}\``))}`;
       const rest = skipped === 0 ? '' : `. ${whole(skipped)} could not be sent`;
       return `Sent ${counted(records, 'dead letter')} of \`${group}\`${to}${rest}`;
     } catch (error) {
@@ -74,17 +78,29 @@ export const GROUP_ACTIONS = {
   limitGroup: change(
     v.object({
       group: NAME,
-      rateLimit: v.nullable(v.object({ max: LIMIT, perMs: LIMIT })),
-      concurrency: v.nullable(LIMIT),
+      rateLimit: v.nullish(v.object({ max: LIMIT, perMs: LIMIT })),
+      concurrency: v.nullish(LIMIT),
     }),
-    async ({ group, ...limits }, { client }) => {
-      await setGroupLimits(client, group, limits);
+    async ({ group, ...changes }, { client }) => {
+      await setGroupLimits(client, group, changes);
+      const limits = limitsIn(await describeConfigs(client, { kind: 'group', name: group }))!;
       return `Group \`${group}\` runs ${limitTexts(limits).join(', and ') || 'without limits'}`;
     },
   ),
 
-  deleteGroup: change(v.object({ group: NAME }), async ({ group }, { client }) => {
-    await deleteGroup(client, group);
-    return `Group \`${group}\` deleted`;
-  }),
+  /** `offsets` are those that the page has shown. */
+  deleteGroup: change(
+    v.object({ group: NAME, offsets: v.array(COMMITTED) }),
+    async ({ group, offsets }, { client }) => {
+      const seen = new Map(offsets.map((each) => [nameOf(each), each.offset]));
+      const now = await offsetsOf(client, group, (await describeGroup(client, group)).type, undefined);
+      const moved = now.find((each) => seen.get(nameOf(each)) !== each.offset);
+      if (moved !== undefined)
+        throw new Error(
+          `Group ${group} was kept, because its offset in ${nameOf(moved)} has changed. Open this dialog again`,
+        );
+      await deleteGroup(client, group);
+      return `Group \`${group}\` deleted`;
+    },
+  ),
 };

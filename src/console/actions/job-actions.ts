@@ -18,6 +18,8 @@ const SELECTION = v.object({
   reason: v.optional(v.string()),
 });
 const HANDLING = v.object({ group: NAME, how: v.picklist(['retried', 'discarded']), selection: SELECTION });
+/** Where the dead-letter topic ended in the dry run. */
+const ENDS = v.object({ topicId: NAME, offsets: v.array(OFFSET) as v.GenericSchema<readonly number[]> });
 
 export const JOB_ACTIONS = {
   jobs: question(
@@ -37,9 +39,9 @@ export const JOB_ACTIONS = {
     }),
   ),
 
-  handleDeadJobs: change(HANDLING, ({ group, how, selection }, context) =>
+  handleDeadJobs: change(v.object({ ...HANDLING.entries, until: ENDS }), ({ group, how, selection, until }, context) =>
     inGroup(group, context, async (client, jobGroup) => {
-      const request = { how, selection, isDryRun: false, signal: context.signal };
+      const request = { how, selection, until, isDryRun: false, signal: context.signal };
       const { jobs, rejected, problems } = await handleDeadJobs(client, jobGroup, request).catch((error: unknown) => {
         throw error instanceof PartlyHandledError ? new PartialChange(error.message) : error;
       });

@@ -41,7 +41,7 @@ export const STREAMS = {
   frames: question(v.object({ href: v.string() }), ({ href }, context) => frames(href, context)),
 
   search: question(SEARCH, async function* (input, context): AsyncGenerator<SearchReport> {
-    const { topic, text, from, limit, rest } = input;
+    const { topic, from, limit, rest } = input;
     const { client, signal } = context;
     const { spans, unheard } = rest === undefined ? await spansOf(input, context) : { spans: rest, unheard: [] };
     if (unheard.length > 0) {
@@ -53,7 +53,7 @@ export const STREAMS = {
         problems: [`Not searched (no leader responded): partition ${listed(unheard, 10)}`],
       };
     }
-    const search = { spans, isBackwards: from === 'newest', filter: new RecordFilter(text, input), limit };
+    const search = { spans, isBackwards: from === 'newest', filter: filterOf(input), limit };
     yield* searchRecords(search, (windows) =>
       readDecoded(
         client,
@@ -66,7 +66,7 @@ export const STREAMS = {
   export: question(EXPORT, async function* (input, context) {
     const { spans, unheard } = input.only ? { spans: input.only, unheard: [] } : await spansOf(input, context);
     if (unheard.length > 0) throw new Error(`No leader responded for partition ${listed(unheard, 10)}`);
-    yield* exportRecords({ ...input, spans, filter: new RecordFilter(input.text, input) }, context);
+    yield* exportRecords({ ...input, spans, filter: filterOf(input) }, context);
   }),
 
   live: question(LIVE, async function* (input, context) {
@@ -81,6 +81,10 @@ export const STREAMS = {
     });
   }),
 };
+
+function filterOf({ text, key, field, from, at }: v.InferOutput<typeof SCOPE>): RecordFilter {
+  return new RecordFilter(text, { key, field, sinceMs: from === 'time' ? at : undefined });
+}
 
 function selected(
   { topic, partition }: v.InferOutput<typeof SELECTION>,

@@ -9,6 +9,8 @@ interface Conditions {
   /** The whole key, as text or as `0x` and its bytes in hex. */
   readonly key?: string | undefined;
   readonly field?: string | undefined;
+  /** A time only picks the first offset, and later records may be older. */
+  readonly sinceMs?: number | undefined;
 }
 
 /** Selects records by text, key and JSON fields. The text search ignores case, and the bytes need not be text. */
@@ -17,10 +19,12 @@ export class RecordFilter {
   readonly #terms: readonly RegExp[];
   /** The terms split at colons, because a batch has no colon between a header's name and value. */
   readonly #termParts: readonly RegExp[];
+  readonly #sinceMs: number;
   readonly #keys: readonly Buffer[] | undefined;
   readonly #hasFields: ((value: Uint8Array | null) => boolean) | undefined;
 
-  constructor(text: string, { key = '', field = '' }: Conditions = {}) {
+  constructor(text: string, { key = '', field = '', sinceMs }: Conditions = {}) {
+    this.#sinceMs = sinceMs ?? Number.NEGATIVE_INFINITY;
     const terms = searchTerms(text);
     this.#terms = terms.map(patternOf);
     this.#termParts = terms.flatMap((term) => term.split(':').map((part) => patternOf(part.trim())));
@@ -33,6 +37,7 @@ export class RecordFilter {
   readonly accepts = (record: DecodedRecord): boolean => {
     const stored = record.decoding?.stored;
     return (
+      record.timestamp >= this.#sinceMs &&
       (this.#hasKey(record) || (stored !== undefined && this.#hasKey(stored))) &&
       (this.#hasTerms(record) || (stored !== undefined && this.#hasTerms(stored))) &&
       (this.#hasFields?.(record.value) ?? true)

@@ -11,6 +11,10 @@ export interface Shell extends Settings {
   /** Shown beside the page names in the navigation. */
   readonly counts: Readonly<Record<string, number | undefined>>;
   readonly outage: { readonly sinceMs: number; readonly retryMs: number; readonly reason: string } | undefined;
+  /** When the data was read, if the poll after that is overdue. */
+  readonly lateSinceMs: number | undefined;
+  /** The data may no longer be true, so pages give no verdicts. */
+  readonly isStale: boolean;
   /** Notices about brokers that did not respond. */
   readonly gaps: readonly string[];
 }
@@ -28,13 +32,33 @@ const FIRST_FRAME_MS = 120;
 export async function* frames(href: string, context: Context): AsyncGenerator<Frame> {
   const wakeup = new Wakeup();
   const leave = context.watch.follow(wakeup.ring);
+  const everyMs = viewOf(parseLink(href).page)?.everyMs ?? 2 * POLL_MS;
   try {
     while (!context.signal.aborted) {
-      // Report the outage first, because a view that queries brokers itself is slow to fail.
-      if (context.watch.outage !== undefined) yield { href, shell: shellOf(context) };
-      yield await frameOf(href, context);
-      await wakeup.wait(viewOf(parseLink(href).page)?.everyMs ?? 2 * POLL_MS, context);
+      yield* awaitFrame(href, context);
+      await wakeup.wait(everyMs, context);
     }
+  } finally {
+    leave();
+  }
+}
+
+/** A view that queries brokers itself is slow to fail. Meanwhile, the shell alone tells that they do not respond. */
+async function* awaitFrame(href: string, context: Context): AsyncGenerator<Frame> {
+  const wakeup = new Wakeup();
+  const leave = context.watch.listen(wakeup.ring);
+  let frame: Frame | undefined;
+  void frameOf(href, context).then((made) => {
+    frame = made;
+    wakeup.ring();
+  });
+  try {
+    while (frame === undefined && !context.signal.aborted) {
+      const shell = shellOf(context);
+      if (shell.isStale) yield { href, shell };
+      await wakeup.wait(2 * POLL_MS, context);
+    }
+    if (frame !== undefined) yield frame;
   } finally {
     leave();
   }
@@ -65,7 +89,7 @@ async function frameOf(href: string, context: Context): Promise<Frame> {
   }
 }
 
-function shellOf({ settings, user, watch: { picture, outage } }: Context): Shell {
+function shellOf({ settings, user, watch: { picture, outage, isLate } }: Context): Shell {
   const silent = picture?.look.brokers.filter(({ state }) => state === 'silent') ?? [];
   return {
     ...settings,
@@ -81,6 +105,8 @@ function shellOf({ settings, user, watch: { picture, outage } }: Context): Shell
       retryMs: POLL_MS,
       reason: `${sentenceOf(outage.error)}. Check that the brokers are up, --bootstrap-server, and --command-config for TLS or SASL.`,
     },
+    lateSinceMs: isLate ? picture?.look.atMs : undefined,
+    isStale: isLate || outage !== undefined || picture === undefined,
     gaps: [
       ...silent.map(({ id }) => `Broker ${id} did not respond: data on its partitions and groups is stale or missing`),
       ...(silent.length === 0 && picture?.look.mayLackGroups

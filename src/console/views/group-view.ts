@@ -7,7 +7,7 @@ import type { Position } from '../watch/group-track.ts';
 import { groupRow } from './groups-view.ts';
 import type { ViewContext } from './view.ts';
 
-/** An assigned partition without a committed offset has no Position fields. */
+/** A partition without a committed offset has at most the `next` and the `lag` from its start. */
 type Row = TopicPartition & Partial<Position> & { readonly member?: string; readonly host?: string };
 
 export async function groupView({ query: { name = '' }, client, watch, look, history, problems }: ViewContext) {
@@ -17,7 +17,7 @@ export async function groupView({ query: { name = '' }, client, watch, look, his
     track.group.isRunning && track.isCurrent && !watch.outage
       ? await describeGroup(client, name).catch(() => undefined)
       : undefined;
-  const rows = new Map<string, Row>(track.positions.map((each) => [nameOf(each), each]));
+  const rows = new Map<string, Row>([...track.positions, ...track.uncommitted].map((each) => [nameOf(each), each]));
   for (const { clientId, clientHost, partitions } of described?.members ?? []) {
     for (const each of partitions) {
       rows.set(nameOf(each), {
@@ -40,6 +40,7 @@ export async function groupView({ query: { name = '' }, client, watch, look, his
       ? { positions: track.group.shares ?? [], members: described?.members ?? [], settings, failures }
       : undefined,
     atMs: look.atMs,
+    offsets: track.group.offsets,
     coordinator: track.group.coordinator,
     problems: problems.filter(({ group }) => group === name),
     behind: track.behind.curve(look.atMs),

@@ -1,3 +1,4 @@
+import { isComplete, type Partition } from '../watch/poll.ts';
 import { brokerRows } from './brokers-view.ts';
 import { groupRows } from './groups-view.ts';
 import type { ViewContext } from './view.ts';
@@ -9,12 +10,22 @@ export function overviewView(context: ViewContext) {
   const rates = [...history.topics].map(([name, series]) => ({ name, rate: history.rateOf(series) ?? 0 }));
   const lackingCopy = look.partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length);
   const worries = problems.filter(({ level }) => level !== 'fine');
+  const up = new Set(look.brokers.filter(({ state }) => state === 'up').map(({ id }) => id));
+  const away = new Set(look.brokers.filter(({ state }) => state === 'away').map(({ id }) => id));
+  // A leader goes on for a few seconds after it has lost its majority.
+  const isDown = ({ leader, replicas }: Partition): boolean =>
+    leader === undefined || (look.isFlotilla && 2 * replicas.filter((id) => !away.has(id)).length <= replicas.length);
+  const isUnheard = ({ topic, leader, end }: Partition): boolean =>
+    !up.has(leader!) || (look.topics.has(topic) && end === undefined);
   return {
-    isEmpty: worries.length === 0 && look.partitions.every(({ end }) => !end),
+    isEmpty: worries.length === 0 && isComplete(look) && look.partitions.every(({ end }) => !end),
     stopsWrites:
       problems.some(({ stopsWrites }) => stopsWrites) ||
+      look.partitions.some(isDown) ||
       lackingCopy.some(({ topic, inSync }) => inSync.length < (storage.inSyncMin.get(topic) ?? 1)),
-    stopsAllWrites: look.partitions.length > 0 && look.partitions.every(({ leader }) => leader === undefined),
+    stopsAllWrites: look.partitions.length > 0 && look.partitions.every(isDown),
+    mayStopWrites: look.partitions.some(isUnheard),
+    isComplete: isComplete(look),
     mayLackGroups: look.mayLackGroups,
     isChecking: groups.some(({ outlook }) => outlook.kind === 'checking'),
     problems: worries.slice(0, 3),

@@ -11,6 +11,7 @@ export interface SlowestReader {
   readonly behindMs: number | undefined;
   readonly isStuck: boolean;
   readonly isDying: boolean;
+  readonly isFailing: boolean;
   readonly keepsUp: boolean;
   readonly hasMembers: boolean;
 }
@@ -33,12 +34,13 @@ export function requireTopic({ look }: Pick<ClusterSnapshot, 'look'>, name = '')
 }
 
 export function topicFacts({ name, partitions }: Topic, { history, storage }: ClusterSnapshot) {
+  const sizes = partitions.map((each) => storage.sizes.get(nameOf(each)));
   return {
     name,
     partitionCount: partitions.length,
     leaderless: partitions.filter(({ leader }) => leader === undefined).length,
     rate: history.rateOf(history.topics.get(name)),
-    bytes: storage.sizes.size === 0 ? undefined : sum(partitions, (each) => storage.sizes.get(nameOf(each))),
+    bytes: sizes.includes(undefined) ? undefined : sum(sizes, (size) => size),
     retention: storage.retentions.get(name),
   };
 }
@@ -46,18 +48,30 @@ export function topicFacts({ name, partitions }: Topic, { history, storage }: Cl
 /** The slowest group per topic or per partition, depending on `keyOf`. */
 export function slowestReaders({ groups }: History, keyOf: typeof nameOf): Map<string, SlowestReader> {
   const slowest = new Map<string, SlowestReader>();
-  const rank = ({ isStuck, isDying, keepsUp, hasMembers, behindMs = KEEPS_UP_MS }: SlowestReader): number => {
-    if (isStuck || isDying) return Number.POSITIVE_INFINITY;
+  const rank = ({
+    isStuck,
+    isDying,
+    isFailing,
+    keepsUp,
+    hasMembers,
+    behindMs = KEEPS_UP_MS,
+  }: SlowestReader): number => {
+    if (isStuck || isDying || isFailing) return Number.POSITIVE_INFINITY;
     // A group that has read everything and left matters only if the topic has no other.
     return keepsUp && !hasMembers ? -1 : behindMs;
   };
   for (const [group, track] of groups) {
     const dying = new Set(track.group.shares?.filter(({ isDying }) => isDying).map(nameOf));
-    for (const position of track.positions) {
+    const failing = new Set(track.group.shares?.filter(({ isFailing }) => isFailing).map(nameOf));
+    for (const position of [
+      ...track.positions,
+      ...track.uncommitted.map((each) => ({ ...each, behindMs: undefined })),
+    ]) {
       const { behindMs, isStuck } = position;
       const isDying = dying.has(nameOf(position));
-      const keepsUp = !isStuck && !isDying && (behindMs ?? KEEPS_UP_MS) < KEEPS_UP_MS;
-      const reader = { group, behindMs, isStuck, isDying, keepsUp, hasMembers: track.group.isRunning };
+      const isFailing = failing.has(nameOf(position));
+      const keepsUp = !isStuck && !isDying && !isFailing && (behindMs ?? KEEPS_UP_MS) < KEEPS_UP_MS;
+      const reader = { group, behindMs, isStuck, isDying, isFailing, keepsUp, hasMembers: track.group.isRunning };
       const known = slowest.get(keyOf(position));
       if (known === undefined || rank(reader) > rank(known)) slowest.set(keyOf(position), reader);
     }

@@ -13,10 +13,14 @@ import type { Partition, Poll } from './poll.ts';
 import type { Problem } from './problem.ts';
 
 export const DISK_WARNING_MS = DAY_MS;
+/** The console finds these itself, with its own threshold and with links to the records. */
+const SEEN_BY_CONSOLE = ['group-stuck', 'group-without-offsets'];
 const TO_BROKERS = [{ text: 'View the brokers', href: link('brokers') }];
 
 export function brokerProblems(look: Poll, history: History): Problem[] {
-  const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))];
+  const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))].filter(
+    ({ code }) => !SEEN_BY_CONSOLE.includes(code),
+  );
   const distinct = new Map(mergeAlike(findings).map((each) => [each.problem, problemOf(each)]));
   return [...distinct.values(), ...[...history.brokers].flatMap(fillingDisk)];
 }
@@ -44,6 +48,7 @@ function problemOf(finding: Finding): Problem {
       remedy: 'Fix what makes them fail. Those that have dead letters can then be retried',
       buttons: dyingButtons(group!),
     }),
+    ...(code === 'queue-jobs-failing' && failingAdvice(group!)),
   };
 }
 
@@ -52,6 +57,16 @@ export function dyingButtons(group: string): Problem['buttons'] {
     { text: 'View the dead jobs', href: jobsLink(group, 'dead') },
     { text: 'View the group', href: groupLink(group) },
   ];
+}
+
+export function failingAdvice(group: string): Pick<Problem, 'remedy' | 'buttons'> {
+  return {
+    remedy: 'Fix what makes them fail, or pause the group to save their attempts',
+    buttons: [
+      { text: 'View the failing jobs', href: jobsLink(group, 'retrying') },
+      { text: 'View the group', href: groupLink(group) },
+    ],
+  };
 }
 
 function silentBrokers({ brokers }: Poll): Finding[] {

@@ -23,6 +23,8 @@ export interface ClusterSnapshot {
 const OUTDATED_MS = 2 * POLL_MS;
 const SECOND_POLL_MS = 1000;
 const IDLE_POLL_MS = 4 * POLL_MS;
+/** A poll is late after twice the duration of the previous one, within these bounds. */
+const LATE_MS = { min: 2000, max: 2 * POLL_MS };
 const MANY_PARTITIONS = 200;
 const HEAD_READS_MAX = 16;
 const HEAD_READS_MS = 1000;
@@ -32,6 +34,8 @@ export class ClusterWatch {
   /** The latest state, which is kept during an outage. */
   picture: ClusterSnapshot | undefined;
   outage: { readonly sinceMs: number; readonly error: Error } | undefined;
+  /** The current poll is overdue, so the picture may no longer be true. */
+  isLate = false;
   readonly journal = new Journal();
   readonly #history = new History();
   readonly #client: KafkaClient;
@@ -43,6 +47,7 @@ export class ClusterWatch {
   #isClosed = false;
   #looking: Promise<void> | undefined;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
+  #lookMs = 0;
   #isStorageDue = true;
   #headTurn = 0;
 
@@ -52,9 +57,14 @@ export class ClusterWatch {
     this.#stuckAfterMs = stuckAfterMs;
   }
 
-  /** Calls `looked` after each poll, until the returned function is called. */
-  follow(looked: () => void): () => void {
+  /** Calls `looked` after each poll and when one is late, until the returned function is called. */
+  listen(looked: () => void): () => void {
     this.#listeners.add(looked);
+    return () => this.#listeners.delete(looked);
+  }
+
+  /** Like {@link listen}, but it also polls at once unless the picture is fresh. */
+  follow(looked: () => void): () => void {
     const ageMs = this.#client.clock.monotonicMs() - this.#lookedAtMs;
     if (this.#looking === undefined && (this.#isInBackground || ageMs > POLL_MS || this.outage !== undefined)) {
       if (this.#isInBackground && ageMs > OUTDATED_MS) {
@@ -63,7 +73,7 @@ export class ClusterWatch {
       }
       void this.#poll();
     }
-    return () => this.#listeners.delete(looked);
+    return this.listen(looked);
   }
 
   /** Resolves after a poll that started after this call, so that a change is visible. */
@@ -89,15 +99,23 @@ export class ClusterWatch {
     const { clock } = this.#client;
     const startedMs = clock.wallMs();
     const before = this.picture;
+    const beganMs = clock.monotonicMs();
     this.#timer?.cancel();
+    this.#timer = this.#timers.after(Math.min(Math.max(LATE_MS.min, 2 * this.#lookMs), LATE_MS.max), () => {
+      this.isLate = true;
+      for (const listener of this.#listeners) listener();
+    });
     try {
       this.picture = await this.#takePicture();
       this.outage = undefined;
     } catch (error) {
       this.outage = { sinceMs: this.outage?.sinceMs ?? this.picture?.look.atMs ?? startedMs, error: error as Error };
     }
+    this.#timer.cancel();
+    this.isLate = false;
     this.#looking = undefined;
     this.#lookedAtMs = clock.monotonicMs();
+    this.#lookMs = this.#lookedAtMs - beganMs;
     if (!this.#isClosed) this.#schedule(this.outage ? POLL_MS : pauseMs(this.picture!, before));
     for (const listener of this.#listeners) listener();
   }
@@ -126,7 +144,7 @@ export class ClusterWatch {
     const keys = new Set(diagnosed.map(({ key }) => key));
     const observed = [...history.groups.values()].flatMap(groupProblems).filter(({ key }) => !keys.has(key));
     const problems = [...diagnosed, ...observed].sort(byUrgency);
-    this.journal.see(look, problems);
+    this.journal.see(look, problems, history.groups);
     return { look, storage, history, journal: this.journal, problems };
   }
 

@@ -3,7 +3,7 @@ import { counted, DAY_MS, duration, listed, MINUTE_MS, whole } from '../format.t
 import { LIMIT_NAMES } from '../limit-texts.ts';
 import { groupLink, recordLink, skipLink } from '../links.ts';
 import { sum } from '../sum.ts';
-import { dyingButtons } from './broker-problems.ts';
+import { dyingButtons, failingAdvice } from './broker-problems.ts';
 import { behindOf, type GroupTrack, KEEPS_UP_MS, type Position } from './group-track.ts';
 import type { Problem } from './problem.ts';
 
@@ -41,6 +41,21 @@ export function groupProblems(track: GroupTrack): Problem[] {
       },
     ];
   }
+  if (outlook.kind === 'failing') {
+    return [
+      {
+        ...about,
+        key: `queue-jobs-failing ${name}`,
+        level: 'act',
+        title: `\`${name}\` fails every attempt`,
+        cause: 'Several jobs have failed, and none has succeeded for a minute',
+        consequence: 'The jobs are retried until they run out of attempts, and then die',
+        ...failingAdvice(name),
+      },
+    ];
+  }
+  if (outlook.kind === 'uncommitted' && outlook.level !== undefined)
+    return [{ ...about, ...withoutCommit(track), level: outlook.level }];
   if (outlook.kind === 'falls-behind' && behindMs > FAR_BEHIND_MS) {
     return [
       {
@@ -102,6 +117,25 @@ export function groupProblems(track: GroupTrack): Problem[] {
       }),
     },
   ];
+}
+
+function withoutCommit({ group: { name }, uncommitted }: GroupTrack): Omit<Problem, 'key' | 'level'> {
+  const at = uncommitted.find(({ isStuck }) => isStuck) ?? uncommitted[0]!;
+  const isOne = uncommitted.length === 1;
+  const lag = sum(uncommitted, (each) => each.lag);
+  const others = at.isStuck ? '' : '. It may also have started at the end, or never commit';
+  return {
+    title: `\`${name}\` has committed nothing in ${isOne ? 'a partition' : `${uncommitted.length} partitions`} with records`,
+    cause: `Its consumer may be failing on the first record of partition ${at.partition} of \`${at.topic}\`${others}`,
+    consequence: `Up to ${counted(lag, 'record')} may be blocked`,
+    remedy: "Check the application's log before you skip a record",
+    buttons: [
+      { text: 'See the first record', href: recordLink(at, at.next) },
+      isOne
+        ? { text: 'Skip it…', href: skipLink(name, at, at.next), changes: true }
+        : { text: 'View the group', href: groupLink(name) },
+    ],
+  };
 }
 
 function nextRecords({ group, stops }: GroupTrack): Problem['buttons'] {

@@ -45,7 +45,7 @@ function watch(
       { atMs: START_MS + 1000 * second, topics },
     );
     for (const wanted of track.wantedHeads().flat()) wanted.track.learn(headAt(wanted.track.next));
-    track.judge({ retentions: new Map([['t', DAY_MS]]) }, MINUTE_MS);
+    track.judge({ retentions: new Map([['t', DAY_MS]]), starts: new Map() }, MINUTE_MS);
     kinds.add(track.outlook().kind);
   }
   return { track, kinds: [...kinds], outlook: track.outlook(), position: track.positions[0]! };
@@ -141,7 +141,7 @@ it.each([0, 2])('does not count the delay of old jobs as time behind, when %i ha
   const shares = [{ ...SHARE, lag, scheduled: 30, waitingMs: 10 * lag }];
   const topics = new Map([['t', { partitions: [{ end: 50 }] }]]);
   track.see({ ...track.group, shares }, { atMs: START_MS + 10_000, topics } as never);
-  track.judge({ retentions: new Map([['t', MINUTE_MS]]) }, MINUTE_MS);
+  track.judge({ retentions: new Map([['t', MINUTE_MS]]), starts: new Map() }, MINUTE_MS);
   expect([track.positions, groupProblems(track)]).toMatchObject([[{ lag, next: 9, behindMs: 10 * lag }], []]);
 });
 

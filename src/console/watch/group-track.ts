@@ -4,7 +4,9 @@ import { sum } from '../sum.ts';
 import { hourSeries } from './hour-series.ts';
 import { type Group, givesRate, type Poll } from './poll.ts';
 import { PositionTrack } from './position-track.ts';
+import type { Problem } from './problem.ts';
 import type { Storage } from './storage.ts';
+import { concernOf, type Uncommitted, UncommittedTrack } from './uncommitted-track.ts';
 
 export interface Position extends TopicPartition {
   readonly committed: number;
@@ -20,6 +22,7 @@ export interface Position extends TopicPartition {
 export type Outlook =
   | { readonly kind: 'stuck'; readonly at: Position; readonly count: number }
   | { readonly kind: 'no-members'; readonly losesInMs: number | undefined }
+  | { readonly kind: 'uncommitted'; readonly count: number; readonly level: Problem['level'] | undefined }
   | { readonly kind: 'catches-up'; readonly inMs: number }
   | { readonly kind: 'limited'; readonly limit: 'rate' | 'concurrency'; readonly isGrowing: boolean }
   | {
@@ -27,6 +30,8 @@ export type Outlook =
         | 'paused'
         | 'checking'
         | 'dying'
+        | 'failing'
+        | 'retrying'
         | 'falls-behind'
         | 'behind'
         | 'keeps-up'
@@ -47,6 +52,8 @@ export const KEEPS_UP_MS = 15_000;
 const TREND_MS = 60_000;
 /** A consumer that fails on a record often crashes and restarts, so its group may be empty for this long. */
 const RESTART_MS = 5 * 60_000;
+/** Most restarts take less. */
+const CRASH_MS = 30_000;
 
 /** One group over time. */
 export class GroupTrack {
@@ -55,6 +62,11 @@ export class GroupTrack {
   readonly read = hourSeries();
   group: Group;
   positions: readonly Position[] = [];
+  uncommitted: readonly Uncommitted[] = [];
+  /** When a share group was last seen to accept a job. */
+  acceptedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #uncommitted = new UncommittedTrack();
+  #stuckAfterMs = 0;
   #partitions = new Map<string, TrackedPartition>();
   /** False if the latest poll did not reach its coordinator. */
   isCurrent = true;
@@ -93,6 +105,8 @@ export class GroupTrack {
       const newlyScheduled = scheduled - (before.get(name)?.share?.scheduled ?? scheduled);
       written += Math.max(0, end - (known?.end ?? end) - newlyScheduled);
       read += Math.max(0, committed - (known?.committed ?? committed) - newlyScheduled);
+      const accepted = share?.counts?.accepted ?? 0;
+      if (accepted > (before.get(name)?.share?.counts?.accepted ?? accepted)) this.acceptedAtMs = atMs;
       const track = known ?? new PositionTrack();
       track.see({ committed, end, atMs });
       this.#partitions.set(name, { topic, partition, track, isCurrent, share });
@@ -105,6 +119,7 @@ export class GroupTrack {
       this.written.add(atMs, (1000 * written) / elapsedMs);
       this.read.add(atMs, hasRun || this.group.isRunning ? (1000 * read) / elapsedMs : 0);
     }
+    this.#uncommitted.see(group, { atMs, topics }, RESTART_MS);
     this.group = group;
     this.#atMs = atMs;
     if (hasRun) this.#ranAtMs = atMs;
@@ -119,7 +134,9 @@ export class GroupTrack {
   }
 
   /** Completes a poll, after the heads have been read. */
-  judge({ retentions }: Pick<Storage, 'retentions'>, stuckAfterMs: number): void {
+  judge({ retentions, starts }: Pick<Storage, 'retentions' | 'starts'>, stuckAfterMs: number): void {
+    this.#stuckAfterMs = stuckAfterMs;
+    this.uncommitted = this.#uncommitted.list(starts, stuckAfterMs);
     const wasStuck = new Map(this.positions.filter(({ isStuck }) => isStuck).map((each) => [nameOf(each), each.next]));
     const mayRestart = this.#atMs - this.#ranAtMs < RESTART_MS;
     // Partitions that stopped together pass the threshold in different polls, and the first must not get the blame.
@@ -166,25 +183,33 @@ export class GroupTrack {
     return this.group.isRunning || stuck.length > 0 ? stuck : this.positions.filter(({ lag }) => lag > 0);
   }
 
-  outlook(positions = this.positions): Outlook {
+  /** With `topic`, only that topic counts. */
+  outlook(topic?: string): Outlook {
+    const positions = inTopic(this.positions, topic);
+    const uncommitted = inTopic(this.uncommitted, topic);
+    const shares = inTopic(this.group.shares ?? [], topic);
     if (!this.isCurrent) return { kind: 'no-coordinator' };
     if (this.group.shares === null) return { kind: 'no-leader' };
     const hold = holdIn(this.group.shares ?? []);
     if (hold === 'pause') return { kind: 'paused' };
     const stuck = positions.filter(({ isStuck }) => isStuck).sort((a, b) => b.behindMs! - a.behindMs!);
     if (stuck[0] !== undefined) return { kind: 'stuck', at: stuck[0], count: stuck.length };
+    const isUnheard = topic === undefined ? this.#unheardTopics.size > 0 : this.#unheardTopics.has(topic);
+    const level = concernOf(uncommitted, this.#stuckAfterMs);
+    // A consumer that fails on a first record has no members between its restarts.
+    const isTried = this.group.isRunning || this.#atMs - this.#ranAtMs < CRASH_MS;
+    if (uncommitted.length > 0 && isTried && !isUnheard && (level === 'act' || keepsUp(positions)))
+      return { kind: 'uncommitted', count: uncommitted.length, level };
     if (!this.group.isRunning) {
       const [losesInMs] = positions.flatMap((each) => each.losesInMs ?? []).sort((a, b) => a - b);
       return { kind: 'no-members', losesInMs };
     }
-    if (positions.some((each) => this.#partitions.get(nameOf(each))?.share?.isDying)) return { kind: 'dying' };
-    const isUnheard =
-      positions === this.positions
-        ? this.#unheardTopics.size > 0
-        : positions.some(({ topic }) => this.#unheardTopics.has(topic));
+    if (shares.some(({ isDying }) => isDying)) return { kind: 'dying' };
+    if (shares.some(({ isFailing }) => isFailing)) return { kind: 'failing' };
     if (isUnheard) return { kind: 'no-leader' };
     if (positions.length === 0) return { kind: 'no-offsets' };
-    if ((behindOf(positions) ?? KEEPS_UP_MS) < KEEPS_UP_MS) return { kind: 'keeps-up' };
+    const isRetrying = shares.some(({ counts }) => counts?.delayed) && this.#atMs - this.acceptedAtMs > TREND_MS;
+    if (keepsUp(positions)) return { kind: isRetrying ? 'retrying' : 'keeps-up' };
     if (positions.some((each) => each.lag > 0 && this.#partitions.get(nameOf(each))?.track.isAtFirstSight))
       return { kind: 'checking' };
     const [written = 0, read = 0] = [this.written, this.read].map((each) =>
@@ -196,6 +221,17 @@ export class GroupTrack {
     if (hold !== undefined) return { kind: 'limited', limit: hold, isGrowing };
     return { kind: isGrowing ? 'falls-behind' : 'behind' };
   }
+}
+
+export function inTopic<Item extends TopicPartition>(
+  items: readonly Item[],
+  topic: string | undefined,
+): readonly Item[] {
+  return topic === undefined ? items : items.filter((each) => each.topic === topic);
+}
+
+function keepsUp(positions: readonly Position[]): boolean {
+  return positions.length === 0 || (behindOf(positions) ?? KEEPS_UP_MS) < KEEPS_UP_MS;
 }
 
 /** The largest time lag. Undefined if a partition's lag is unknown and all others keep up. */

@@ -21,7 +21,7 @@ function see(history: History, second: number, end: number | undefined, changes:
     findings: [],
     ...changes,
   });
-  for (const track of history.groups.values()) track.judge({ retentions: new Map() }, MINUTE_MS);
+  for (const track of history.groups.values()) track.judge({ retentions: new Map(), starts: new Map() }, MINUTE_MS);
 }
 
 it('has an hour without gaps from polls that are half a minute apart', () => {

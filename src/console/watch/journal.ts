@@ -1,5 +1,6 @@
 import { counted, listed } from '../format.ts';
-import { POLL_MS, type Poll, UNWATCHED_MS } from './poll.ts';
+import type { GroupTrack } from './group-track.ts';
+import { isComplete, POLL_MS, type Poll, UNWATCHED_MS } from './poll.ts';
 import { byUrgency, type Problem } from './problem.ts';
 
 const KEPT = 50;
@@ -8,7 +9,10 @@ const KEPT = 50;
 export class Journal {
   events: readonly { readonly atMs: number; readonly text: string }[] = [];
   solved: readonly { readonly atMs: number; readonly title: string; readonly seenMs: number }[] = [];
-  #open = new Map<string, { readonly problem: Problem; readonly sinceMs: number }>();
+  readonly #open = new Map<
+    string,
+    { readonly problem: Problem; readonly sinceMs: number; readonly seenAtMs: number }
+  >();
   #last: Poll | undefined;
 
   note(atMs: number, text: string): void {
@@ -17,26 +21,38 @@ export class Journal {
     this.events = [{ atMs, text }, ...this.events].slice(0, KEPT);
   }
 
-  see(look: Poll, problems: readonly Problem[]): void {
+  see(look: Poll, problems: readonly Problem[], groups: ReadonlyMap<string, GroupTrack>): void {
     const { atMs } = look;
     const last = this.#last;
-    const before = this.#open;
     this.#last = look;
-    this.#open = new Map(
-      problems.map((problem) => {
-        const known = before.get(problem.key) ?? { problem, sinceMs: atMs };
-        // Keep the most severe form of the problem.
-        return [problem.key, byUrgency(known.problem, problem) < 0 ? known : { ...known, problem }];
-      }),
-    );
+    for (const problem of problems) {
+      const known = this.#open.get(problem.key) ?? { problem, sinceMs: atMs };
+      // Keep the most severe form of the problem.
+      const worst = byUrgency(known.problem, problem) < 0 ? known.problem : problem;
+      this.#open.set(problem.key, { problem: worst, sinceMs: known.sinceMs, seenAtMs: atMs });
+    }
     // After a gap in polling, the time of a change is unknown.
-    if (last === undefined || atMs - last.atMs > UNWATCHED_MS) return;
-    for (const text of changes(last, look)) this.note(atMs, text);
-    for (const [key, { problem, sinceMs }] of before) {
-      if (this.#open.has(key) || problem.level === 'fine') continue;
-      this.solved = [{ atMs, title: problem.title, seenMs: atMs - sinceMs }, ...this.solved].slice(0, KEPT);
+    const isContinued = last !== undefined && atMs - last.atMs <= UNWATCHED_MS;
+    if (isContinued) for (const text of changes(last, look)) this.note(atMs, text);
+    // A problem also disappears when it cannot be checked, or when a worse one takes its place.
+    if (!isComplete(look)) return;
+    const troubled = new Set(problems.filter(({ level }) => level !== 'fine').map(({ group }) => group));
+    const keys = new Set(problems.map(({ key }) => key));
+    for (const [key, { problem, sinceMs, seenAtMs }] of this.#open) {
+      const track = problem.group === undefined ? undefined : groups.get(problem.group);
+      if (keys.has(key) || (track !== undefined && (troubled.has(problem.group) || !hasRecovered(track, sinceMs))))
+        continue;
+      this.#open.delete(key);
+      if (!isContinued || problem.level === 'fine') continue;
+      this.solved = [{ atMs, title: problem.title, seenMs: seenAtMs - sinceMs }, ...this.solved].slice(0, KEPT);
     }
   }
+}
+
+/** A new leader knows none of a queue's failures, so only a success shows that they have ended. */
+function hasRecovered(track: GroupTrack, sinceMs: number): boolean {
+  if (track.isShareGroup && track.acceptedAtMs < sinceMs) return false;
+  return ['keeps-up', 'catches-up', 'limited'].includes(track.outlook().kind);
 }
 
 function* changes(before: Poll, now: Poll): Generator<string> {

@@ -5,7 +5,7 @@ import { DOCTOR } from '../../admin-api/doctor.ts';
 import type { Finding } from '../../admin-api/finding.ts';
 import type { Export } from '../../admin-api/lake.ts';
 import { type CommittedOffset, committedOffsetsAt } from '../../client/admin/group-positions.ts';
-import { listGroupsOf } from '../../client/admin/groups.ts';
+import { assignedPartitions, listGroupsOf } from '../../client/admin/groups.ts';
 import { exportsOf } from '../../client/admin/lake.ts';
 import { isResendGroup } from '../../client/admin/resend-group.ts';
 import { runCommand } from '../../client/admin/run-command.ts';
@@ -52,6 +52,8 @@ export interface Group {
   readonly members: number;
   /** For a share group, its start offsets. */
   readonly offsets: readonly CommittedOffset[];
+  /** The partitions that a consumer group's members own. Kafka does not tell them for its KIP-848 groups. */
+  readonly assigned?: readonly TopicPartition[];
   /** Only a share group has these. They are null if its coordinator did not collect them in time. */
   readonly shares?: readonly SharePosition[] | null;
 }
@@ -80,6 +82,14 @@ export interface Poll {
   readonly exports: readonly Export[];
   /** The findings of `flotilla doctor`. Undefined if no broker provides them. */
   readonly findings: readonly Finding[] | undefined;
+}
+
+/** Whether every broker, leader and coordinator has responded, so that a problem that is not found does not exist. */
+export function isComplete({ brokers, partitions, topics, findings, mayLackGroups }: Poll): boolean {
+  const hasReported = (broker: Broker): boolean =>
+    broker.state === 'up' && (findings === undefined || broker.findings !== undefined);
+  const hasResponded = ({ topic, leader, end }: Partition): boolean => (topics.has(topic) ? end : leader) !== undefined;
+  return !mayLackGroups && brokers.every(hasReported) && partitions.every(hasResponded);
 }
 
 /** Rejects only if no broker responds. */
@@ -182,12 +192,15 @@ async function groupsOf(client: KafkaClient, coordinator: number): Promise<Group
       body: { groups: names, includeAuthorizedOperations: false },
     }),
   ]);
-  const members = new Map(described.groups.map((each) => [each.groupId, each.members.length]));
-  return listed.map(({ group: name, state }) => ({
+  const members = new Map(described.groups.map((each) => [each.groupId, each.members]));
+  const assignedIn = (name: string): TopicPartition[] =>
+    members.get(name)?.flatMap(({ memberAssignment }) => assignedPartitions(memberAssignment)) ?? [];
+  return listed.map(({ group: name, state, protocol }) => ({
     name,
     coordinator,
     isRunning: state !== 'Empty' && state !== 'Dead',
-    members: members.get(name) ?? 0,
+    members: members.get(name)?.length ?? 0,
+    assigned: protocol === 'consumer' ? assignedIn(name) : [],
     offsets: offsets.get(name) ?? [],
     ...shares.get(name),
   }));

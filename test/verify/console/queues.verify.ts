@@ -28,8 +28,11 @@ it('counts the records, sends the dead letters again, and resets and deletes the
   onTestFinished(() => void slowJob.emit('end'));
 
   const page = await stage.open('/group?name=mailer');
-  await sees(page, /Keeping up.*Waiting\s+0.*Running\s+1.*In backoff\s+1.*Accepted\s+1,200.*Retried\s+1.*Dead\s+3/s);
-  await sees(page, /share\.retry\.ba\s*ckoff\.ms\s+3600000/);
+  await sees(
+    page,
+    /(Keeping up|Retrying failed jobs).*Waiting\s+0.*Running\s+1.*In backoff\s+1.*Accepted\s+1,200.*Retried\s+1.*Dead\s+3/s,
+  );
+  await sees(page, /share\.retry\.ba\s*ckoff\.ms\s+1 h 3600000/);
   await lookOver(page, 'share-group');
 
   isRepaired = true;

@@ -204,7 +204,7 @@ describe('an open cluster', () => {
 
     await find(page, 'costly');
     await page.getByLabel('Change retention.ms').press('Enter');
-    await page.getByLabel('Value').fill('1000');
+    await page.getByLabel('Value').fill('1s');
     await sees(page, /60 of 60 records.*retention check\s+all of them/s);
   });
 

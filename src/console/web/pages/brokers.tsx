@@ -11,6 +11,7 @@ import { Head, Section } from '../parts/layout.tsx';
 import { About, Bar, Mark, Name } from '../parts/marks.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { toast } from '../parts/toast.tsx';
+import { useShell } from '../shell/use-frame.ts';
 import { moment } from '../time.ts';
 import { BROKER_COLUMNS } from './broker-columns.tsx';
 import type { PageProps } from './page-props.ts';
@@ -19,6 +20,7 @@ type Chosen = NonNullable<DataOf<'brokers'>['chosen']>;
 
 export function Brokers({ data }: PageProps<'brokers'>) {
   const { brokers, chosen, draining, atMs } = data;
+  const { isStale } = useShell();
   const up = brokers.filter(({ state }) => state === 'up');
   const needed = up.filter(({ dependent, leavesTooFew }) => dependent > 0 || leavesTooFew);
   const versions = [...new Set(up.flatMap(({ version }) => version ?? []))].sort((a, b) =>
@@ -67,7 +69,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
         facts={[
           `${up.length} of ${brokers.length} up`,
           hosts.size > 0 && counted(hosts.size, 'host'),
-          needed.length > 0 ? `${named(needed)} must keep running` : 'any one may fail without an outage',
+          !isStale && (needed.length > 0 ? `${named(needed)} must keep running` : 'any one may fail without an outage'),
           tellsLoad && `version ${versions.join(' and ')}`,
         ]}
       />
@@ -175,6 +177,13 @@ function Disk({ id, disk, used, largest }: Chosen) {
 function Stopping({ broker, isDraining }: { broker: BrokerRow; isDraining: boolean | undefined }) {
   const { id, state, dependent, leavesTooFew, leads, copies } = broker;
   const stopped = counted(dependent, 'partition');
+  if (useShell().isStale) {
+    return (
+      <Section title={`Can broker ${id} be stopped?`}>
+        <p>Unknown, until the brokers respond.</p>
+      </Section>
+    );
+  }
   const verdict =
     state !== 'up'
       ? 'It is unresponsive'

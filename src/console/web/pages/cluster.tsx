@@ -10,6 +10,7 @@ import { Filtered } from '../parts/filtered.tsx';
 import { Head, Section } from '../parts/layout.tsx';
 import { About, Bar, Name, Pennant, Time, Words } from '../parts/marks.tsx';
 import { type Column, Table } from '../parts/table.tsx';
+import { useShell } from '../shell/use-frame.ts';
 import { moment } from '../time.ts';
 import { LeaderMap } from './leader-map.tsx';
 import type { PageProps } from './page-props.ts';
@@ -55,7 +56,7 @@ export function Cluster({ data }: PageProps<'cluster'>) {
   return (
     <>
       <Head
-        title={verdict(data)}
+        title={useShell().isStale ? 'The leaders cannot be checked' : verdict(data)}
         facts={[
           raft &&
             (raft.metadata ? (

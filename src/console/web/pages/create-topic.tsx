@@ -21,7 +21,7 @@ export function CreateTopic() {
       partitions: Number(partitions),
       retentionMs: retentionMs || undefined,
     });
-    toast(done, () => call('deleteTopic', { topic, ifUnused: true }));
+    toast(done, () => deleteIfUnused(topic));
   }
   return (
     <Dialog title="Create a topic" confirm="Create" submit={submit}>
@@ -52,4 +52,9 @@ export function CreateTopic() {
       />
     </Dialog>
   );
+}
+
+async function deleteIfUnused(topic: string): Promise<string> {
+  const { topicId, ends } = await call('planDeletion', { topic });
+  return call('deleteTopic', { topic, topicId, ends: ends.map(() => 0) });
 }

@@ -7,7 +7,7 @@ import { ChangeButton, Dialog, Effects } from '../parts/dialog.tsx';
 import { Refusal } from '../parts/form.tsx';
 import { toast } from '../parts/toast.tsx';
 
-type Handling = InputOf<'handleDeadJobs'>;
+type Handling = InputOf<'planDeadJobs'>;
 
 interface Props extends Omit<Handling, 'how'> {
   done(): void;
@@ -54,7 +54,14 @@ function DeadJobsDialog({ group, how, selection: { jobs, key, reason }, done }: 
         </>
       }
       confirm={plan?.jobs ? `${verb} ${counted(plan.jobs, 'job')}` : verb}
-      submit={plan?.jobs ? () => call('handleDeadJobs', handling).then(toast).finally(done) : undefined}
+      submit={
+        plan?.jobs
+          ? () =>
+              call('handleDeadJobs', { ...handling, until: plan.ends })
+                .then(toast)
+                .finally(done)
+          : undefined
+      }
     >
       <Refusal text={error} />
       {!plan && !error && <p role="status">Reading the dead letters…</p>}

@@ -1,4 +1,4 @@
-import { listed, recordsText } from '../../format.ts';
+import { readersText, recordsText } from '../../format.ts';
 import { type AnswerOf, call, useAnswer } from '../api.ts';
 import { Command } from '../parts/command.tsx';
 import { DeleteDialog } from '../parts/delete-dialog.tsx';
@@ -55,7 +55,7 @@ export function EmptyTopic({ topic }: { topic: string }) {
         <Effects
           of={{
             Deleted: plan ? recordsText(plan.count) : 'counting',
-            'Groups that have not read them': plan && (listed(plan.unreadBy) || 'none'),
+            'Groups that have not read them': plan && readersText(plan.unreadBy),
             Kept: 'configs, committed offsets, and records written from now on',
           }}
         />

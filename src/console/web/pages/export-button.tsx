@@ -5,6 +5,7 @@ import { counted } from '../../format.ts';
 import type { RecordRow } from '../../records/record-row.ts';
 import type { Span } from '../../records/search-records.ts';
 import { type InputOf, stream } from '../api.ts';
+import { IfFiltersApplied } from '../parts/applied-filters.tsx';
 import { Dialog, dialog } from '../parts/dialog.tsx';
 import { Check, Choice } from '../parts/form.tsx';
 import { toast } from '../parts/toast.tsx';
@@ -21,9 +22,11 @@ const BYTES_MAX = 500e6;
 
 export function ExportButton(props: Props) {
   return props.rows.length === 0 ? null : (
-    <button type="button" class="l" onClick={() => dialog.set(<ExportDialog {...props} />)}>
-      Export…
-    </button>
+    <IfFiltersApplied>
+      <button type="button" class="l" onClick={() => dialog.set(<ExportDialog {...props} />)}>
+        Export…
+      </button>
+    </IfFiltersApplied>
   );
 }
 

@@ -55,16 +55,25 @@ function LimitsDialog({ group, limits }: Props) {
   const [perMs, setPerMs] = useState(`${knownPerMs}`);
   const [concurrency, setConcurrency] = useState(`${limits.concurrency ?? ''}`);
   const periods = [...new Set([...PERIODS.keys(), knownPerMs])].sort((some, other) => some - other);
-  async function submit(): Promise<void> {
-    const done = await call('limitGroup', {
+  // Only what was edited is sent, because someone else may have changed the rest.
+  const editsRate = max !== `${limits.rateLimit?.max ?? ''}` || (max !== '' && Number(perMs) !== knownPerMs);
+  const editsConcurrency = concurrency !== `${limits.concurrency ?? ''}`;
+  const save = (all: GroupLimits): Promise<string> =>
+    call('limitGroup', {
       group,
-      rateLimit: max === '' ? null : { max: Number(max), perMs: Number(perMs) },
-      concurrency: concurrency === '' ? null : Number(concurrency),
+      ...(editsRate && { rateLimit: all.rateLimit }),
+      ...(editsConcurrency && { concurrency: all.concurrency }),
     });
-    toast(done, () => call('limitGroup', { group, ...limits }));
+  async function submit(): Promise<void> {
+    const rateLimit = max === '' ? null : { max: Number(max), perMs: Number(perMs) };
+    toast(await save({ rateLimit, concurrency: concurrency === '' ? null : Number(concurrency) }), () => save(limits));
   }
+  const configs = [
+    ...(editsRate ? [`share.rate.limit.records=${max || 0}`, `share.rate.limit.interval.ms=${perMs}`] : []),
+    ...(editsConcurrency ? [`share.max.record.locks=${concurrency || 0}`] : []),
+  ];
   return (
-    <Dialog title="Limit the group" confirm="Save" submit={submit}>
+    <Dialog title="Limit the group" confirm="Save" submit={configs.length > 0 ? submit : undefined}>
       <p>
         These apply to all its workers together. A worker that starts with the option <code>rateLimit</code> or{' '}
         <code>groupConcurrency</code> sets its own value again.
@@ -80,17 +89,7 @@ function LimitsDialog({ group, limits }: Props) {
           set={setConcurrency}
         />
       </div>
-      <Command
-        words={[
-          'configs',
-          'set',
-          `share.rate.limit.records=${max || 0}`,
-          `share.rate.limit.interval.ms=${perMs}`,
-          `share.max.record.locks=${concurrency || 0}`,
-          '--group',
-          group,
-        ]}
-      />
+      {configs.length > 0 && <Command words={['configs', 'set', ...configs, '--group', group]} />}
     </Dialog>
   );
 }

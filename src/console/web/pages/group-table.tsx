@@ -94,6 +94,8 @@ export function Outlook({ outlook, level, isShareGroup }: GroupRow) {
           )}
         </>
       );
+    case 'uncommitted':
+      return <>No commit in {counted(outlook.count, 'partition')}</>;
     case 'limited':
       return <>At its {LIMIT_NAMES[outlook.limit]}</>;
     case 'catches-up':
@@ -107,6 +109,8 @@ export function Outlook({ outlook, level, isShareGroup }: GroupRow) {
         'falls-behind': 'Falling behind',
         behind: 'Behind',
         dying: 'Jobs are dying',
+        failing: 'Every attempt fails',
+        retrying: 'Retrying failed jobs',
         paused: 'Paused',
         checking: 'Checking its progress',
         'keeps-up': 'Keeping up',

@@ -1,3 +1,4 @@
+import { useRef } from 'preact/hooks';
 import {
   counted,
   DAY_MS,
@@ -31,18 +32,22 @@ import { ResendDialog, ShareDetails, ShareFailures, ShareTotals } from './share-
 
 export function Group({ data, query }: PageProps<'group'>) {
   const { name, level, outlook, behindMs, lag, scheduled, members, problems, share, writtenRate, readRate = 0 } = data;
-  const canReset = !useShell().isReadOnly && data.partitions.length > 0;
+  // A reset that waits for the members to stop must outlast their partitions.
+  const hadPartitions = useRef(false);
+  hadPartitions.current ||= data.partitions.length > 0;
+  const canReset = !useShell().isReadOnly && hadPartitions.current;
+  const isLagKnown = outlook.kind !== 'no-coordinator' && outlook.kind !== 'no-leader';
   const deletion = (
     <DeleteDialog
       name={name}
       confirm="Delete group and offsets"
       after="/groups"
-      run={() => call('deleteGroup', { group: name })}
+      run={() => call('deleteGroup', { group: name, offsets: [...data.offsets] })}
     >
       <Effects
         of={{
           'Offsets deleted for': listed(data.topics) || 'no topic',
-          Unread: recordsText({ records: lag, isExact: false }),
+          Unread: isLagKnown ? recordsText({ records: lag, isExact: false }) : 'unknown',
           ...(scheduled > 0 && { 'Scheduled jobs given up': whole(scheduled) }),
           'A new consumer starts at': share ? 'share.auto.offset.reset' : 'its auto.offset.reset',
         }}
@@ -59,7 +64,10 @@ export function Group({ data, query }: PageProps<'group'>) {
             <Outlook {...data} />
           </b>,
           share && 'share group',
-          share ? counted(lag, 'unfinished record') : `${counted(lag, 'offset')} behind`,
+          isLagKnown &&
+            (share
+              ? counted(lag, 'unfinished record')
+              : `${outlook.kind === 'uncommitted' ? 'up to ' : ''}${counted(lag, 'offset')} behind`),
           scheduled > 0 && `${whole(scheduled)} scheduled for later`,
           ...(share?.settings?.limits ? limitTexts(share.settings.limits) : []),
           members === 0 && outlook.kind !== 'paused'

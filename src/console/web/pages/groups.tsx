@@ -12,10 +12,13 @@ const FACTS = [
   [['limited'], 'is at a limit', 'are at a limit'],
   [['paused'], 'is paused', 'are paused'],
   [['no-offsets'], 'has committed nothing', 'have committed nothing'],
+  [['uncommitted'], 'lacks a first commit', 'lack a first commit'],
+  [['retrying'], 'retries jobs', 'retry jobs'],
   [['no-members'], 'has no members', 'have no members'],
   [['no-coordinator', 'no-leader'], 'has an unknown lag', 'have an unknown lag'],
   [['stuck'], 'is stuck', 'are stuck'],
   [['dying'], 'has dying jobs', 'have dying jobs'],
+  [['failing'], 'fails every attempt', 'fail every attempt'],
 ] as const;
 
 export function Groups({ data: { groups, someTopic } }: PageProps<'groups'>) {
@@ -23,7 +26,7 @@ export function Groups({ data: { groups, someTopic } }: PageProps<'groups'>) {
     const count = groups.filter(({ outlook }) => kinds.some((kind) => kind === outlook.kind)).length;
     return (
       count > 0 && (
-        <span key={one} class={kinds[0] === 'stuck' || kinds[0] === 'dying' ? 'act-t' : ''}>
+        <span key={one} class={['stuck', 'dying', 'failing'].includes(kinds[0]) ? 'act-t' : ''}>
           {counted(count, one, many)}
         </span>
       )

@@ -5,6 +5,7 @@ import { short, whole } from '../../format.ts';
 import { groupLink, link, type Query } from '../../links.ts';
 import type { JobRow } from '../../records/job-row.ts';
 import { useAnswer } from '../api.ts';
+import { HasTypedFilters, IfFiltersApplied } from '../parts/applied-filters.tsx';
 import { Field, Refusal } from '../parts/form.tsx';
 import { Empty, Head } from '../parts/layout.tsx';
 import { type Column, Table } from '../parts/table.tsx';
@@ -14,6 +15,12 @@ import { DeadJobButtons } from './dead-jobs-dialog.tsx';
 import { jobColumns } from './job-columns.tsx';
 import { JobFacts } from './job-facts.tsx';
 import type { PageProps } from './page-props.ts';
+
+interface ListProps {
+  group: string;
+  state: StateWithList;
+  query: Query;
+}
 
 const TITLES = { running: 'Running', retrying: 'Retrying', scheduled: 'Scheduled', dead: 'Dead' };
 
@@ -48,13 +55,13 @@ export function Jobs({ data: { name, running, inBackoff, scheduled, dead }, quer
           ))}
         </fieldset>
       </Head>
-      {state === 'dead' && <Filters key={link('jobs', query)} query={query} />}
-      <JobList key={`list ${link('jobs', query)}`} group={name} state={state} query={query} />
+      <FilteredJobs key={link('jobs', query)} group={name} state={state} query={query} />
     </>
   );
 }
 
-function Filters({ query }: { query: Query }) {
+function FilteredJobs(props: ListProps) {
+  const { state, query } = props;
   const [key, setKey] = useState(query.key ?? '');
   const [reason, setReason] = useState(query.reason ?? '');
   function submit(event: Event): void {
@@ -62,19 +69,24 @@ function Filters({ query }: { query: Query }) {
     navigate(link('jobs', { name: query.name, state: 'dead', key, reason }));
   }
   return (
-    <form class="ask" onSubmit={submit}>
-      <div class="filters">
-        <Field label="Text in the reason" value={reason} set={setReason} />
-        <Field label="Exact key" value={key} set={setKey} />
-        <button type="submit" class="b">
-          Find
-        </button>
-      </div>
-    </form>
+    <HasTypedFilters.Provider value={key !== (query.key ?? '') || reason !== (query.reason ?? '')}>
+      {state === 'dead' && (
+        <form class="ask" onSubmit={submit}>
+          <div class="filters">
+            <Field label="Text in the reason" value={reason} set={setReason} />
+            <Field label="Exact key" value={key} set={setKey} />
+            <button type="submit" class="b">
+              Find
+            </button>
+          </div>
+        </form>
+      )}
+      <JobList {...props} />
+    </HasTypedFilters.Provider>
   );
 }
 
-function JobList({ group, state, query }: { group: string; state: StateWithList; query: Query }) {
+function JobList({ group, state, query }: ListProps) {
   const selection = state === 'dead' ? { key: query.key, reason: query.reason } : {};
   const from = parsePlace(query.from ?? '');
   const [version, setVersion] = useState(0);
@@ -110,12 +122,14 @@ function JobList({ group, state, query }: { group: string; state: StateWithList;
         )}
         {canHandle && (
           <span class="row last">
-            <DeadJobButtons
-              group={group}
-              selection={chosen.length > 0 ? { jobs: chosen } : selection}
-              object={object}
-              done={reload}
-            />
+            <IfFiltersApplied>
+              <DeadJobButtons
+                group={group}
+                selection={chosen.length > 0 ? { jobs: chosen } : selection}
+                object={object}
+                done={reload}
+              />
+            </IfFiltersApplied>
           </span>
         )}
       </div>

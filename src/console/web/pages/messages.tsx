@@ -2,6 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { HOUR_MS } from '../../format.ts';
 import { link, type Query } from '../../links.ts';
 import type { DataOf } from '../../views/views.ts';
+import { HasTypedFilters } from '../parts/applied-filters.tsx';
 import { Command } from '../parts/command.tsx';
 import { Choice, Field } from '../parts/form.tsx';
 import { Empty, Head } from '../parts/layout.tsx';
@@ -44,8 +45,14 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
   const typed = draft?.of === question ? draft : { of: question };
   const typedAt = typed.at && `${from === 'time' ? new Date(typed.at).getTime() : typed.at}`;
 
+  const filters = { text: (typed.text ?? text).trim(), key: typed.key ?? key, field: (typed.field ?? field).trim() };
+  const isTyped =
+    filters.text !== text.trim() ||
+    filters.key !== key ||
+    filters.field !== field.trim() ||
+    Number(typedAt ?? at) !== at;
+
   function ask(changes: Query): void {
-    const filters = { text: (typed.text ?? text).trim(), key: typed.key ?? key, field: (typed.field ?? field).trim() };
     const next = link('messages', { ...query, topic, ...filters, at: typedAt ?? query.at, ...changes });
     if (next === question) setRun(run + 1);
     else navigate(next);
@@ -142,11 +149,13 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
           </button>
         </div>
       </form>
-      {isLive ? (
-        <LiveRecords key={question + run} selection={selection} stops={data.stops} />
-      ) : (
-        <SearchResults key={question + run} search={{ ...selection, from, at }} stops={data.stops} ask={ask} />
-      )}
+      <HasTypedFilters.Provider value={isTyped}>
+        {isLive ? (
+          <LiveRecords key={question + run} selection={selection} stops={data.stops} />
+        ) : (
+          <SearchResults key={question + run} search={{ ...selection, from, at }} stops={data.stops} ask={ask} />
+        )}
+      </HasTypedFilters.Provider>
     </>
   );
 }

@@ -1,6 +1,7 @@
 import { sizeText } from '../../../std/size-text.ts';
 import { counted, short, spelled, whole } from '../../format.ts';
 import { link, topicLink } from '../../links.ts';
+import type { DataOf } from '../../views/views.ts';
 import { Code, Command } from '../parts/command.tsx';
 import { Head, Section } from '../parts/layout.tsx';
 import { Bar, Name, Time, Words } from '../parts/marks.tsx';
@@ -14,16 +15,10 @@ import { Written } from './written.tsx';
 
 export function Overview({ data }: PageProps<'overview'>) {
   const { problems, groups, events, writing, busiest, brokers, leaderless, lackingCopy } = data;
-  const { counts, outage } = useShell();
+  const { counts, outage, isStale } = useShell();
   const up = brokers.filter(({ state }) => state === 'up').length;
-  if (data.isEmpty) return <FirstRecord brokers={up} />;
-  const writes = outage
-    ? 'The cluster is unreachable.'
-    : data.stopsWrites
-      ? `${data.stopsAllWrites ? 'All' : 'Some'} writes are failing.`
-      : data.unreplicated > 0
-        ? `${data.unreplicated < data.partitions ? 'Some writes' : 'Writes'} have only one copy.`
-        : 'Writes are safe.';
+  if (data.isEmpty && !isStale) return <FirstRecord brokers={up} />;
+  const writes = outage ? 'The cluster is unreachable.' : isStale ? 'Waiting for the brokers.' : writesText(data);
   const needs = counts.problems ? (
     <>
       <em>{needYou(counts.problems)}.</em>
@@ -35,7 +30,9 @@ export function Overview({ data }: PageProps<'overview'>) {
         ? 'Checking a group that is behind.'
         : problems.length > 0
           ? 'Something is worth watching.'
-          : 'Nothing needs you.'}
+          : data.isComplete
+            ? 'Nothing needs you.'
+            : 'Not everything could be checked.'}
     </span>
   );
   const { broker, leads, flush, disk } = BROKER_COLUMNS;
@@ -45,11 +42,11 @@ export function Overview({ data }: PageProps<'overview'>) {
         isSentence
         title={
           <>
-            {writes} {!outage && needs}
+            {writes} {!isStale && needs}
           </>
         }
         facts={[
-          `${outage ? 'Last known: ' : ''}${up} of ${counted(brokers.length, 'broker')} up`,
+          `${up} of ${counted(brokers.length, 'broker')} up`,
           leaderless > 0 ? (
             <b key="leaderless" class="act-t">
               {counted(leaderless, 'partition')} without a leader
@@ -79,7 +76,7 @@ export function Overview({ data }: PageProps<'overview'>) {
               <GroupTable groups={groups} isBrief />
             )}
             {data.otherGroups > 0 && (
-              <p class="note below">{counted(data.otherGroups, 'other is', 'others are')} no further behind.</p>
+              <p class="note below">{counted(data.otherGroups, 'other is', 'others are')} no worse off.</p>
             )}
           </Section>
           <Section title="Recent events" class="after">
@@ -140,6 +137,19 @@ export function Overview({ data }: PageProps<'overview'>) {
       </div>
     </>
   );
+}
+
+function writesText({
+  stopsWrites,
+  stopsAllWrites,
+  mayStopWrites,
+  unreplicated,
+  partitions,
+}: DataOf<'overview'>): string {
+  if (stopsWrites) return `${stopsAllWrites ? 'All' : 'Some'} writes are failing.`;
+  if (mayStopWrites) return 'Some writes may be failing.';
+  if (unreplicated > 0) return `${unreplicated < partitions ? 'Some writes' : 'Writes'} have only one copy.`;
+  return 'Writes are safe.';
 }
 
 function FirstRecord({ brokers }: { brokers: number }) {

@@ -48,10 +48,11 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members, s
   const [appliedAtMs, setAppliedAtMs] = useState<number>();
   const [time, setTime] = useState(localIso(atMs - HOUR_MS).slice(0, 19));
   const [offset, setOffset] = useState('0');
-  const topic = scope.split(':')[0] || undefined;
+  // The choice stands on its own, because a partition without a commit leaves the list when its member stops.
+  const { topic, partition } = parseScope(scope);
   const one = partitions.find((each) => `${each.topic}:${each.partition}` === scope);
   // The record to skip stays the same, even if the group advances meanwhile.
-  const skipped = useMemo(() => (one && scope === linked ? Number(query.skip) : one?.next), [scope, to]);
+  const skipped = useMemo(() => (scope === linked ? Number(query.skip) : one?.next), [scope, to]);
   const targets: Record<string, Reset['target'] | undefined> = {
     skip: skipped === undefined ? undefined : { kind: 'offset', offset: skipped + 1 },
     time: time === '' ? undefined : { kind: 'time', timeMs: new Date(time).getTime() },
@@ -59,18 +60,15 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members, s
     latest: { kind: 'latest' },
     earliest: { kind: 'earliest' },
   };
-  const reset = targets[to] && { group, topic, partition: one?.partition, target: targets[to] };
+  const reset = targets[to] && { group, topic, partition, target: targets[to] };
   const { answer: plan, error } = useAnswer('planReset', reset, appliedAtMs ?? atMs);
   const isPast = to === 'skip' && plan?.skipped === 0;
-  const scopes = partitions.flatMap((each, i): [string, string][] => {
-    const own: [string, string] = [`${each.topic}:${each.partition}`, `${each.topic}, partition ${each.partition}`];
-    return each.topic === partitions[i - 1]?.topic ? [own] : [[each.topic, `${each.topic}, all partitions`], own];
-  });
+  const scopes = new Set(['', ...partitions.flatMap((each) => [each.topic, `${each.topic}:${each.partition}`]), scope]);
   return (
     <div id="reset" tabIndex={-1}>
       <Section title="Reset offsets" aside={appliedAtMs === undefined && 'Dry run: nothing changes yet'} class="steps">
         <div class="ask">
-          <Choice label="What" value={scope} set={setScope} of={[['', 'All its topics'], ...scopes]} />
+          <Choice label="What" value={scope} set={setScope} of={[...scopes].map((each) => [each, scopeText(each)])} />
           <Choice
             label="To"
             value={to}
@@ -81,7 +79,7 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members, s
           {to === 'offset' && <Field label="Offset" type="number" value={offset} set={setOffset} />}
         </div>
         <Refusal text={error} />
-        {to === 'skip' && !reset && <p>Choose one partition in which the group has an offset.</p>}
+        {to === 'skip' && !reset && <p>Choose one partition that has records for the group.</p>}
         {isPast && <p>There is nothing to skip: no unread record at offset {whole(skipped!)}.</p>}
         {reset && plan && !isPast && (
           <>
@@ -105,12 +103,23 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members, s
   );
 }
 
+/** A scope is empty, `TOPIC` or `TOPIC:PARTITION`. */
+function parseScope(scope: string): Pick<Reset, 'topic' | 'partition'> {
+  const [topic, partition] = scope.split(':');
+  return { topic: topic || undefined, partition: partition === undefined ? undefined : Number(partition) };
+}
+
+function scopeText(scope: string): string {
+  const { topic, partition } = parseScope(scope);
+  if (topic === undefined) return 'All its topics';
+  return `${topic}, ${partition === undefined ? 'all partitions' : `partition ${partition}`}`;
+}
+
 function effectOf(move: Move) {
-  const { from, to, distance, isExact } = move;
-  if (from === null) return 'Begins there';
-  if (distance === 0) return 'None';
+  const { from, to, start, distance, isExact } = move;
+  if (distance === 0) return from === null ? 'Begins there' : 'None';
   const records = (
-    <a href={recordLink(move, Math.min(from, to))}>{recordsText({ records: Math.abs(distance), isExact })}</a>
+    <a href={recordLink(move, Math.min(from ?? start, to))}>{recordsText({ records: Math.abs(distance), isExact })}</a>
   );
   return distance > 0 ? <>This group never processes {records}</> : <>This group processes {records} again</>;
 }

@@ -12,6 +12,7 @@ import { Section } from '../parts/layout.tsx';
 import { Name, Time } from '../parts/marks.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { toast } from '../parts/toast.tsx';
+import { ConfigValue } from './config-value.tsx';
 
 type Share = NonNullable<DataOf<'group'>['share']>;
 type Row = Share['positions'][number];
@@ -134,7 +135,7 @@ export function ShareDetails({ positions, members, settings }: Share) {
               keyOf={([name]) => name}
               columns={[
                 { title: 'Config', cell: ([name]) => <Name text={name} /> },
-                { title: 'Value', width: 140, cell: ([, value]) => <Name text={value ?? ''} /> },
+                { title: 'Value', width: 140, cell: ([name, value]) => <ConfigValue name={name} value={value} /> },
               ]}
             />
           </Section>

@@ -14,10 +14,10 @@ export function readersCell({ reader }: { readonly reader: SlowestReader | undef
   return (
     <span class="gauge">
       <Name text={reader.group} />
-      {reader.isStuck || reader.isDying ? (
+      {reader.isStuck || reader.isDying || reader.isFailing ? (
         <span class="act-t">
           <Mark level="act" />
-          {reader.isStuck ? 'stuck' : 'jobs are dying'}
+          {reader.isStuck ? 'stuck' : `jobs are ${reader.isDying ? 'dying' : 'failing'}`}
         </span>
       ) : (
         behind(reader.behindMs)

@@ -1,22 +1,20 @@
 import { sizeText } from '../../../std/size-text.ts';
-import { counted, listed, whole } from '../../format.ts';
+import { counted, whole } from '../../format.ts';
 import { link, recordLink } from '../../links.ts';
 import { sum } from '../../sum.ts';
 import type { DataOf } from '../../views/views.ts';
-import { call, useAnswer } from '../api.ts';
+import { useAnswer } from '../api.ts';
 import { Command } from '../parts/command.tsx';
-import { DeleteDialog } from '../parts/delete-dialog.tsx';
-import { ChangeButton, Effects } from '../parts/dialog.tsx';
+import { ChangeButton } from '../parts/dialog.tsx';
 import { Refusal } from '../parts/form.tsx';
 import { Head, Section } from '../parts/layout.tsx';
 import { Pennant } from '../parts/marks.tsx';
 import { type Column, Table } from '../parts/table.tsx';
-import { moment } from '../time.ts';
+import { DeleteTopic } from './delete-topic.tsx';
 import { EmptyTopic } from './empty-topic.tsx';
 import { GroupTable } from './group-table.tsx';
 import type { PageProps } from './page-props.ts';
 import { keyOfRecord, recordColumns } from './record-columns.tsx';
-import { RecordCount } from './record-count.tsx';
 import { keptFor, readersCell } from './topic-cells.tsx';
 import { TopicSettings } from './topic-settings.tsx';
 import { useOutcomes } from './use-outcomes.tsx';
@@ -60,30 +58,15 @@ export function Topic({ data }: PageProps<'topic'>) {
   const { answer: newest, error } = useAnswer('newestRecords', { topic }, offsets);
   const outcomes = useOutcomes(topic, newest ?? []);
   const lacking = partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length;
+  const health =
+    data.leaderless > 0
+      ? `${data.leaderless} without a leader`
+      : lacking > 0
+        ? `${lacking} under-replicated`
+        : 'all in sync';
   const size = data.bytes === undefined ? undefined : sizeText(data.bytes);
   const { time, key, value } = recordColumns('');
-  const deletion = (
-    <DeleteDialog
-      name={topic}
-      confirm="Delete topic and records"
-      after="/topics"
-      run={() => call('deleteTopic', { topic, ifUnused: false })}
-    >
-      <Effects
-        of={{
-          Deleted: (
-            <>
-              <RecordCount topic={topic} offsets={offsets} />
-              {size && ` (${size})`}
-            </>
-          ),
-          'Groups that read it now':
-            listed(readers.filter(({ members }) => members !== 0).map(({ name }) => name)) || 'none',
-          'Last written': newest?.[0] ? moment(newest[0].timeMs, 'seconds') : 'unknown',
-        }}
-      />
-    </DeleteDialog>
-  );
+  const running = readers.filter(({ members }) => members !== 0).map(({ name }) => name);
   return (
     <>
       <Head
@@ -91,7 +74,7 @@ export function Topic({ data }: PageProps<'topic'>) {
         title={<code>{topic}</code>}
         facts={[
           counted(partitions.length, 'partition'),
-          `on ${counted(partitions[0]?.replicas.length ?? 0, 'broker')} each, ${lacking === 0 ? 'all in sync' : `${lacking} under-replicated`}`,
+          `on ${counted(partitions[0]?.replicas.length ?? 0, 'broker')} each, ${health}`,
           retention !== undefined && `kept ${keptFor(retention)}`,
           size,
         ]}
@@ -108,7 +91,7 @@ export function Topic({ data }: PageProps<'topic'>) {
         <ChangeButton class="b risk" opens={<EmptyTopic topic={topic} />}>
           Empty…
         </ChangeButton>
-        <ChangeButton class="b risk" opens={deletion}>
+        <ChangeButton class="b risk" opens={<DeleteTopic topic={topic} running={running} />}>
           Delete…
         </ChangeButton>
       </Head>
@@ -147,7 +130,7 @@ export function Topic({ data }: PageProps<'topic'>) {
           href={({ partition }) => link('messages', { topic, partition })}
         />
       </Section>
-      <TopicSettings topic={topic} offsets={offsets} sizeBytes={data.bytes} version={data.storageAtMs} />
+      <TopicSettings topic={topic} sizeBytes={data.bytes} version={data.storageAtMs} />
     </>
   );
 }

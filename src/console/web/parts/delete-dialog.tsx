@@ -20,7 +20,6 @@ interface Props {
 /** Confirms an irreversible deletion by having the user type the name. */
 export function DeleteDialog({ name, verb = 'Delete', confirm, run, after, children }: Props) {
   const [typed, setTyped] = useState('');
-  const wanted = name.length > 30 ? name.slice(-12) : name;
   async function submit(): Promise<void> {
     toast(await run!());
     if (after !== undefined) navigate(after);
@@ -35,15 +34,11 @@ export function DeleteDialog({ name, verb = 'Delete', confirm, run, after, child
       }
       cancel="Keep it"
       confirm={confirm}
-      submit={run && (typed === wanted || typed === name) ? submit : undefined}
+      submit={run && typed === name ? submit : undefined}
     >
       <p>This cannot be undone.</p>
       {children}
-      <Field
-        label={`To ${verb.toLowerCase()} it, type ${wanted === name ? 'its name' : `the end of its name: ${wanted}`}`}
-        value={typed}
-        set={setTyped}
-      />
+      <Field label={`To ${verb.toLowerCase()} it, type or paste its name`} value={typed} set={setTyped} />
     </Dialog>
   );
 }

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { useShell } from '../shell/use-frame.ts';
 
 interface HeadProps {
   title: ComponentChildren;
@@ -12,13 +13,16 @@ interface HeadProps {
 }
 
 export function Head({ title, isSentence, above, facts = [], children }: HeadProps) {
+  const { isStale } = useShell();
+  const shown = facts.filter(Boolean);
   return (
     <div class="head">
       <div>
         {above && <p class="sub">{above}</p>}
         <h1 class={isSentence ? 'say' : 't'}>{title}</h1>
         <p class="facts">
-          {facts.filter(Boolean).map((fact, i) => (
+          {isStale && shown.length > 0 && <b>Last known:</b>}
+          {shown.map((fact, i) => (
             <span key={i}>{fact}</span>
           ))}
         </p>

@@ -16,7 +16,7 @@ export function App({ first }: { first: Frame }) {
   const { frame, lostMs, retry } = useFrame(current.href, first);
   const { page: name, query } = parseLink(current.href);
   const page = Object.entries<Page<never>>(PAGES).find(([key]) => key === name)?.[1];
-  const { shell } = frame;
+  const shell = { ...frame.shell, isStale: frame.shell.isStale || lostMs !== undefined };
   // When only the query changes, keep the page until the new data arrives, so that a field keeps its focus.
   const shown = parseLink(frame.href);
   const { data, error } = shown.page === name ? frame : ({} as Partial<Frame>);
@@ -69,9 +69,15 @@ export function App({ first }: { first: Frame }) {
           </button>
         </div>
       )}
+      {!outage && hasData && shell.lateSinceMs !== undefined && (
+        <div class="lost" role="status">
+          <strong>The brokers are slow to respond.</strong>
+          Showing the data of {moment(shell.lateSinceMs, 'seconds')}.
+        </div>
+      )}
       <div class="frame">
         <Rail current={page?.under ?? name} />
-        <main id="main" tabIndex={-1} class={outage || error ? 'stale' : ''}>
+        <main id="main" tabIndex={-1} class={shell.isStale || error ? 'stale' : ''}>
           {missing.length > 0 && (
             <p class="partial" role="status">
               {missing.join('. ')}.
