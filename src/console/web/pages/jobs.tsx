@@ -94,10 +94,22 @@ function JobList({ group, state, query }: ListProps) {
   const [pickedName, pick] = useState<string>();
   const [ticked, setTicked] = useState<readonly string[]>([]);
   const { isReadOnly } = useShell();
-  if (page === undefined) return error ? <Refusal text={error} /> : <p role="status">Searching for the jobs…</p>;
+  const reload = (): void => setVersion((last) => last + 1);
+  const refresh = (
+    <button type="button" class="b" onClick={reload}>
+      Refresh
+    </button>
+  );
+  if (error !== undefined)
+    return (
+      <>
+        <div class="prog pager">{refresh}</div>
+        <Refusal text={error} />
+      </>
+    );
+  if (page === undefined) return <p role="status">Searching for the jobs…</p>;
 
   const { jobs, next, problems } = page;
-  const reload = (): void => setVersion((last) => last + 1);
   const picked = jobs.find((job) => nameOf(job) === pickedName);
   const chosen = jobs.filter((job) => ticked.includes(nameOf(job)));
   const canHandle = state === 'dead' && !isReadOnly && jobs.length > 0;
@@ -107,9 +119,7 @@ function JobList({ group, state, query }: ListProps) {
   return (
     <>
       <div class="prog pager">
-        <button type="button" class="b" onClick={reload}>
-          Refresh
-        </button>
+        {refresh}
         {from && (
           <a class="b" href={link('jobs', { ...query, from: undefined })}>
             First page

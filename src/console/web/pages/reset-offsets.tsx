@@ -116,12 +116,20 @@ function scopeText(scope: string): string {
 }
 
 function effectOf(move: Move) {
-  const { from, to, start, distance, isExact } = move;
-  if (distance === 0) return from === null ? 'Begins there' : 'None';
+  const { from, to, start, end, distance, isExact } = move;
+  // Without a commit, its consumer may have been at the end.
+  const rest = from === null && `Begins there, and gets ${recordsText({ records: end - to, isExact: false })}. `;
+  if (distance === 0) return rest || 'None';
   const records = (
     <a href={recordLink(move, Math.min(from ?? start, to))}>{recordsText({ records: Math.abs(distance), isExact })}</a>
   );
-  return distance > 0 ? <>This group never processes {records}</> : <>This group processes {records} again</>;
+  return distance > 0 ? (
+    <>
+      {rest}This group never processes {records}
+    </>
+  ) : (
+    <>This group processes {records} again</>
+  );
 }
 
 function commandOf({ group, topic, partition, target }: Reset): Word[] {
