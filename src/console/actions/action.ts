@@ -39,3 +39,5 @@ export const SPANS = v.pipe(
     'Name each partition once',
   ),
 );
+/** Where a dead-letter topic ended in a dry run. */
+export const LETTER_ENDS = v.object({ topicId: NAME, offsets: v.array(OFFSET) as v.GenericSchema<readonly number[]> });

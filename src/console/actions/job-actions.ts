@@ -7,7 +7,7 @@ import { listJobs } from '../../client/operations/jobs/list-jobs.ts';
 import type { Context } from '../context.ts';
 import { counted } from '../format.ts';
 import { jobRow } from '../records/job-row.ts';
-import { change, INDEX, NAME, OFFSET, PartialChange, question } from './action.ts';
+import { change, INDEX, LETTER_ENDS, NAME, OFFSET, PartialChange, question } from './action.ts';
 
 const PAGE_JOBS = 50;
 const SEARCH_MS_MAX = 10_000;
@@ -18,8 +18,6 @@ const SELECTION = v.object({
   reason: v.optional(v.string()),
 });
 const HANDLING = v.object({ group: NAME, how: v.picklist(['retried', 'discarded']), selection: SELECTION });
-/** Where the dead-letter topic ended in the dry run. */
-const ENDS = v.object({ topicId: NAME, offsets: v.array(OFFSET) as v.GenericSchema<readonly number[]> });
 
 export const JOB_ACTIONS = {
   jobs: question(
@@ -39,17 +37,19 @@ export const JOB_ACTIONS = {
     }),
   ),
 
-  handleDeadJobs: change(v.object({ ...HANDLING.entries, until: ENDS }), ({ group, how, selection, until }, context) =>
-    inGroup(group, context, async (client, jobGroup) => {
-      const request = { how, selection, until, isDryRun: false, signal: context.signal };
-      const { jobs, rejected, problems } = await handleDeadJobs(client, jobGroup, request).catch((error: unknown) => {
-        throw error instanceof PartlyHandledError ? new PartialChange(error.message) : error;
-      });
-      const done = `${how === 'retried' ? 'Retried' : 'Discarded'} ${counted(jobs, 'dead job')} of \`${group}\``;
-      if (rejected === 0) return done;
-      const rest = `${counted(rejected, 'job')} cannot be ${how}: ${problems[0]}`;
-      throw jobs === 0 ? new Error(rest) : new PartialChange(`${done}. ${rest}`);
-    }),
+  handleDeadJobs: change(
+    v.object({ ...HANDLING.entries, until: LETTER_ENDS }),
+    ({ group, how, selection, until }, context) =>
+      inGroup(group, context, async (client, jobGroup) => {
+        const request = { how, selection, until, isDryRun: false, signal: context.signal };
+        const { jobs, rejected, problems } = await handleDeadJobs(client, jobGroup, request).catch((error: unknown) => {
+          throw error instanceof PartlyHandledError ? new PartialChange(error.message) : error;
+        });
+        const done = `${how === 'retried' ? 'Retried' : 'Discarded'} ${counted(jobs, 'dead job')} of \`${group}\``;
+        if (rejected === 0) return done;
+        const rest = `${counted(rejected, 'job')} cannot be ${how}: ${problems[0]}`;
+        throw jobs === 0 ? new Error(rest) : new PartialChange(`${done}. ${rest}`);
+      }),
   ),
 };
 

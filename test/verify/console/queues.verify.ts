@@ -37,10 +37,10 @@ it('counts the records, sends the dead letters again, and resets and deletes the
 
   isRepaired = true;
   await page.getByRole('button', { name: 'Resend dead letters…' }).click();
-  await sees(page, 'other groups that read the same topic');
+  await sees(page, 'They run again in this group only');
   await lookOver(page, 'share-group-resend');
-  await page.getByRole('button', { name: 'Send 3 records' }).click();
-  await sees(page, 'Sent 3 dead letters of mailer to emails');
+  await page.getByRole('button', { name: 'Send 3 jobs' }).click();
+  await sees(page, 'Sent 3 dead letters of mailer');
   await sees(page, /Accepted\s+1,203/);
   await page.getByRole('button', { name: 'Resend dead letters…' }).click();
   await sees(page, 'There is nothing new to send');
@@ -58,7 +58,7 @@ it('counts the records, sends the dead letters again, and resets and deletes the
   await page.goto('/group?name=mailer');
   await page.getByLabel('To', { exact: true }).selectOption('earliest');
   await page.getByRole('button', { name: 'Set the offsets' }).click();
-  await sees(page, /Start its workers.*Waiting\s+1,208/s);
+  await sees(page, /Start its workers.*Waiting\s+1,205/s);
   await lookOver(page, 'share-group-stopped');
   await page.getByRole('button', { name: 'Delete…' }).click();
   await sees(page, 'This cannot be undone');
@@ -104,6 +104,6 @@ it('says that jobs die and why, and proposes to resend a dead letter to its sour
   await page.getByRole('button', { name: 'Resend…' }).click();
   await sees(page, 'This is a dead letter from invoices');
   await lookOver(page, 'dead-letter-resend');
-  await page.getByRole('button', { name: 'Send a copy' }).click();
-  await sees(page, 'sent to invoices');
+  await page.getByRole('button', { name: 'Run the job again' }).click();
+  await sees(page, /Job invoices-\d@\d+ of billing retried/);
 });

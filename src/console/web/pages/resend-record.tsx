@@ -18,6 +18,7 @@ export function ResendRecord({ source, warning }: Props) {
   const { answer: record, error: readError } = useAnswer('record', { ...source, isWhole: false });
   const origin = topics?.find(({ name }) => name === record?.deadLetterOf && name !== source.topic)?.name;
   const to = chosen ?? { topic: origin ?? source.topic };
+  const isRetry = to.topic === origin;
   return (
     <Dialog
       title={
@@ -29,16 +30,17 @@ export function ResendRecord({ source, warning }: Props) {
           again
         </>
       }
-      confirm="Send a copy"
+      confirm={isRetry ? 'Run the job again' : 'Send a copy'}
       submit={topics && record && (() => call('resendRecord', { source, ...to }).then(toast))}
     >
-      <p>
-        The copy has the same key, value and headers, and the current time. The original stays. This cannot be undone.
-      </p>
-      {origin && (
+      {isRetry ? (
         <p>
-          This is a dead letter from <code>{origin}</code>. All groups of that topic get the copy, whereas a retry
-          reaches only the job's own group.
+          This is a dead letter from <code>{origin}</code>. Its job is retried in its own group. Only if the job is
+          gone, or on Kafka, is a copy appended, which all groups of the topic get.
+        </p>
+      ) : (
+        <p>
+          The copy has the same key, value and headers, and the current time. The original stays. This cannot be undone.
         </p>
       )}
       <div class="fields">
@@ -49,11 +51,13 @@ export function ResendRecord({ source, warning }: Props) {
           set={(topic) => setTo({ topic })}
           of={topics?.map(({ name }) => [name, name]) ?? []}
         />
-        <PartitionChoice
-          count={topics?.find(({ name }) => name === to.topic)?.partitions ?? 0}
-          value={to.partition}
-          set={(partition) => setTo({ ...to, partition })}
-        />
+        {!isRetry && (
+          <PartitionChoice
+            count={topics?.find(({ name }) => name === to.topic)?.partitions ?? 0}
+            value={to.partition}
+            set={(partition) => setTo({ ...to, partition })}
+          />
+        )}
       </div>
       <Refusal text={error ?? readError} />
     </Dialog>

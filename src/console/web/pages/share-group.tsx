@@ -168,8 +168,10 @@ export function ResendDialog({ group }: { group: string }) {
   return (
     <Dialog
       title="Send the dead letters again?"
-      confirm={plan?.records ? `Send ${counted(plan.records, 'record')}` : 'Send'}
-      submit={plan?.records ? async () => toast(await call('resendDeadLetters', { group })) : undefined}
+      confirm={plan?.records ? `Send ${counted(plan.records, 'job')}` : 'Send'}
+      submit={
+        plan?.records ? async () => toast(await call('resendDeadLetters', { group, until: plan.ends })) : undefined
+      }
     >
       <Refusal text={error} />
       {!plan && !error && <p role="status">Reading the dead letters…</p>}
@@ -178,12 +180,14 @@ export function ResendDialog({ group }: { group: string }) {
           <p>
             {plan.records === 0
               ? 'There is nothing new to send.'
-              : 'They become new records, so other groups that read the same topic get them again too.'}
+              : plan.copies === 0
+                ? 'They run again in this group only.'
+                : `${counted(plan.copies, 'job becomes a new record', 'jobs become new records')}, which other groups of the topic get too.`}
           </p>
           <Effects
             of={{
               From: plan.deadLetterTopic,
-              ...(plan.records > 0 && { To: listed(plan.topics) }),
+              ...(plan.copies > 0 && { To: listed(plan.topics) }),
               ...(plan.duplicates > 0 && { 'Duplicates left out': whole(plan.duplicates) }),
               ...(plan.handled > 0 && { 'Already retried or discarded': whole(plan.handled) }),
               ...(plan.skipped > 0 && { 'Cannot be sent': whole(plan.skipped) }),
