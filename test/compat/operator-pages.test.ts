@@ -84,6 +84,7 @@ test('each command in the pages for operators does what they say', async () => {
   expect(await flotilla('jobs list billing --state running')).toContain('has no running jobs');
   expect(await flotilla('jobs retry billing --all')).toContain('nothing to retry');
   expect(await flotilla('groups resume billing')).toContain('was not paused');
+  expect(await flotilla('groups pause billing')).toMatch(/paused/i);
 
   await expect(flotilla('cluster unregister 4')).rejects.toThrow('Broker 4 is running');
   await cluster.stopBroker(4);

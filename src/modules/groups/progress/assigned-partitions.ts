@@ -3,15 +3,15 @@ import { type ClassicPartitions, CONSUMER_PROTOCOL_TYPE, readAssignment } from '
 import type { DurableGroup } from '../group-command.ts';
 import type { GroupState } from '../group-state.ts';
 
-/** The partitions that the members of a group own, in either protocol. */
+/** The partitions that each member of a group owns, in either protocol. */
 export function assignedPartitions(
   state: Pick<GroupState, 'consumerState'>,
   { groupId, protocolType, members }: DurableGroup,
   image: Pick<MetadataImage, 'topicById'>,
-): ClassicPartitions {
+): ClassicPartitions[] {
   const consumers = state.consumerState(groupId);
   if (consumers !== undefined) {
-    return [...consumers.members.values()].flatMap(({ current }) =>
+    return [...consumers.members.values()].map(({ current }) =>
       Array.from(current.assigned, ([topicId, grants]) => ({
         topic: image.topicById(topicId)?.name ?? '',
         partitions: [...grants.keys()],
@@ -19,5 +19,5 @@ export function assignedPartitions(
     );
   }
   if (protocolType !== CONSUMER_PROTOCOL_TYPE) return [];
-  return members.flatMap(({ assignment }) => readAssignment(assignment)?.partitions ?? []);
+  return members.map(({ assignment }) => readAssignment(assignment)?.partitions ?? []);
 }

@@ -11,6 +11,8 @@ const STUCK_MS = 65_000;
 const STUCK_MS_MAX = 600_000;
 /** Most waits end sooner, and so cost the leader no read. */
 const READ_AFTER_MS = 30_000;
+/** A consumer that needs longer to reach an earlier end offset has a backlog. */
+const BACKLOG_MS = 30_000;
 
 export interface Commit {
   /** Undefined if the group has none in this partition. */
@@ -30,6 +32,9 @@ export class PartitionProgress {
   #firstEnd: number | undefined;
   /** The record came after that, and the group commits in other partitions. */
   #isLateRecord = false;
+  #movedAgoMs = Number.POSITIVE_INFINITY;
+  /** An earlier end offset that the commits have not reached yet. */
+  #target = { end: 0, ageMs: 0 };
 
   get hasCommit(): boolean {
     return this.#commit.offset !== undefined;
@@ -40,8 +45,14 @@ export class PartitionProgress {
     return this.hasCommit || this.#isLateRecord;
   }
 
-  get isOverdue(): boolean {
-    return this.#isRecord && this.waitedMs >= this.#limitMs;
+  /** The commits move, but stay far from the end. */
+  get isCatchingUp(): boolean {
+    return this.#movedAgoMs < STUCK_MS && this.#target.ageMs >= BACKLOG_MS;
+  }
+
+  /** A member that catches up elsewhere may not have come to this partition yet. */
+  isOverdue(isOwnerBusy: boolean): boolean {
+    return this.#isRecord && this.waitedMs >= (isOwnerBusy ? STUCK_MS_MAX : this.#limitMs);
   }
 
   get needsRead(): boolean {
@@ -52,12 +63,14 @@ export class PartitionProgress {
   seeCommit(commit: Commit): boolean {
     if (commit.offset === this.#commit.offset) {
       if (this.waitedMs === 0) this.#commit = commit;
+      this.#movedAgoMs += CHECK_MS;
       return false;
     }
     // Consumers that went on without a restart are slow or commit rarely, and may take as long again.
     const usualMs = commit.generation === this.#commit.generation ? this.waitedMs : 0;
     this.#limitMs = Math.min(Math.max(STUCK_MS, 2 * usualMs), STUCK_MS_MAX);
     this.#commit = commit;
+    this.#movedAgoMs = 0;
     this.#firstEnd = undefined;
     this.#isLateRecord = false;
     this.#waitFor(commit.offset ?? 0);
@@ -68,6 +81,9 @@ export class PartitionProgress {
   seeLog(found: NextRecord | undefined, groupCommits: boolean): void {
     if (found === undefined) return this.#waitFor(this.next);
     const { offset, end, isRecord } = found;
+    this.#target =
+      offset < this.#target.end ? { ...this.#target, ageMs: this.#target.ageMs + CHECK_MS } : { end, ageMs: 0 };
+    if (this.#movedAgoMs === 0) return;
     this.#firstEnd ??= end;
     if (!this.isCertain && groupCommits && end > this.#firstEnd) {
       this.#isLateRecord = true;

@@ -17,10 +17,11 @@ interface Moment {
   readonly firstRecord?: number;
   /** The group has committed in another topic. */
   readonly commitsElsewhere?: boolean;
+  /** The commit in partition 1, which has the same member and the same end. Without it, that one is not assigned. */
+  readonly other?: number;
 }
 
-const TOPIC = { topicId: 'id', partitions: [{ groupId: logId(5) }] };
-const ASSIGNMENT = encodeAssignment([{ topicName: 'parcels', partitions: [0] }]);
+const TOPIC = { topicId: 'id', partitions: [{ groupId: logId(5) }, { groupId: logId(6) }] };
 
 /** Returns the seconds at which a group was stuck, and the last findings. */
 async function watch(seconds: number, at: (second: number) => Moment, groupCount = 1) {
@@ -28,14 +29,18 @@ async function watch(seconds: number, at: (second: number) => Moment, groupCount
   const asked: Lookup[][] = [];
   const state = {
     *groups() {
-      const members = now.isOwned === false ? [] : [{ assignment: ASSIGNMENT }];
+      const assignment = encodeAssignment([
+        { topicName: 'parcels', partitions: now.other === undefined ? [0] : [0, 1] },
+      ]);
+      const members = now.isOwned === false ? [] : [{ assignment }];
       for (let number = 0; number < groupCount; number++)
         yield { groupId: `shipping-${number}`, protocolType: 'consumer', generation: now.generation ?? 1, members };
     },
     consumerState: () => undefined,
     offsets() {
       const topic = now.committed === undefined ? now.commitsElsewhere && 'other' : 'parcels';
-      return new Map(topic ? [[topic, new Map([[0, { offset: now.committed, topicId: 'id' }]])]] : []);
+      const commits = [now.committed, now.other].map((offset) => ({ offset, topicId: 'id' }));
+      return new Map(topic ? [[topic, new Map(commits.entries())]] : []);
     },
   };
   const progress = new ProgressWatch({
@@ -88,6 +93,7 @@ test.each<[string, (second: number) => Moment]>([
   ['has only a marker left', () => ({ committed: 4, end: 5, firstRecord: 5 })],
   ['is slow, but moves', (second) => ({ committed: Math.floor(second / 50), end: 1000 })],
   ['commits once a minute', (second) => ({ committed: second - (second % 60), end: second })],
+  ['works off a backlog in another partition', (second) => ({ committed: 0, other: second, end: 1000 })],
   ['has stopped', (second) => ({ committed: 2, end: 9, isOwned: second < 20 })],
   ['cannot reach a leader', (second) => ({ committed: 2, end: 9, isOffline: second > 20 && second < 280 })],
   ['gets a record after a quiet time', (second) => ({ committed: 4, end: second < 280 ? 4 : 5 })],
@@ -95,6 +101,10 @@ test.each<[string, (second: number) => Moment]>([
   ['may have started at the end of a quiet partition', () => ({ end: 9, commitsElsewhere: true })],
 ])('a group that %s is not stuck', async (_, at) => {
   expect((await watch(300, at)).stuckAt).toEqual([]);
+});
+
+test('one partition that stands still is named while the others keep up', async () => {
+  expect((await watch(70, (second) => ({ committed: 0, other: second, end: second + 2 }))).stuckAt).toEqual([65, 70]);
 });
 
 test('a group that commits rarely is reported only once, unless restarts end its waits', async () => {

@@ -4,6 +4,7 @@ import type { GroupId } from '../../../std/brands.ts';
 import { entryOf } from '../../../std/entry-of.ts';
 import type { Timers } from '../../../std/environment.ts';
 import { finishInTurns, forEachInSteps, ITEMS_PER_STEP, type Steps } from '../../../std/steps.ts';
+import type { ClassicPartitions } from '../consumer-subscription.ts';
 import type { DurableGroup } from '../group-command.ts';
 import type { GroupState } from '../group-state.ts';
 import { assignedPartitions } from './assigned-partitions.ts';
@@ -27,6 +28,8 @@ interface WatchedPartition {
   readonly topic: string;
   readonly partition: number;
   readonly progress: PartitionProgress;
+  /** The same object for all partitions of one member. */
+  readonly owner: object;
   unownedMs: number;
 }
 
@@ -98,11 +101,12 @@ export class ProgressWatch {
       if (each.unownedMs > REMEMBERED_MS) watched.delete(log);
     }
     const image = this.#options.image();
-    for (const { topic, partitions } of assignedPartitions(state, group, image)) {
-      for (const partition of partitions) {
+    for (const owner of assignedPartitions(state, group, image)) {
+      for (const { topic, partition } of owner.flatMap(eachPartition)) {
         const log = image.topics.get(topic)?.partitions[partition]?.groupId;
-        const create = (): WatchedPartition => ({ topic, partition, progress: new PartitionProgress(), unownedMs: 0 });
-        if (log !== undefined) entryOf(watched, log, create).unownedMs = 0;
+        if (log === undefined) continue;
+        const progress = watched.get(log)?.progress ?? new PartitionProgress();
+        watched.set(log, { topic, partition, progress, owner, unownedMs: 0 });
       }
     }
     return watched;
@@ -116,10 +120,13 @@ export class ProgressWatch {
   ): Generator<Question> {
     const { topics } = this.#options.image();
     const offsets = state.offsets(groupId);
+    // Partitions that move matter only as an explanation for those that wait.
+    const hasWaits = [...watched.values()].some(({ progress }) => progress.waitedMs > 0);
     for (const [log, { topic, partition, progress, unownedMs }] of watched) {
       const committed = offsets.get(topic)?.get(partition);
       const offset = committed?.topicId === topics.get(topic)?.topicId ? committed?.offset : undefined;
-      if (progress.seeCommit({ offset, generation }) || unownedMs > RESTART_MS) continue;
+      const hasMoved = progress.seeCommit({ offset, generation });
+      if ((hasMoved && !hasWaits) || unownedMs > RESTART_MS) continue;
       const { next, needsRead } = progress;
       const lookup = entryOf(lookups, `${log} ${next} ${needsRead}`, () => ({ log, offset: next, reads: needsRead }));
       yield { progress, lookup, groupCommits: offsets.size > 0 };
@@ -130,8 +137,10 @@ export class ProgressWatch {
     const stuck: StandingGroup[] = [];
     const uncommitted: StandingGroup[] = [];
     for (const [groupId, watched] of this.#groups) {
-      const overdue = [...watched.values()]
-        .filter(({ progress, unownedMs }) => progress.isOverdue && unownedMs <= RESTART_MS)
+      const read = [...watched.values()].filter(({ unownedMs }) => unownedMs <= RESTART_MS);
+      const busy = new Set(read.filter(({ progress }) => progress.isCatchingUp).map(({ owner }) => owner));
+      const overdue = read
+        .filter(({ progress, owner }) => progress.isOverdue(busy.has(owner)))
         .sort((some, other) => other.progress.waitedMs - some.progress.waitedMs);
       const certain = overdue.filter(({ progress }) => progress.isCertain);
       if (certain.length > 0) stuck.push({ groupId, partitions: certain });
@@ -140,4 +149,8 @@ export class ProgressWatch {
     this.stuck = stuck;
     this.uncommitted = uncommitted;
   }
+}
+
+function eachPartition({ topic, partitions }: ClassicPartitions[number]): { topic: string; partition: number }[] {
+  return partitions.map((partition) => ({ topic, partition }));
 }
