@@ -98,6 +98,8 @@ export const LEVEL = {
   restoredEnd: 18,
   /** The backup notes the objects that were found corrupt. */
   corruptObjects: 18,
+  /** A coordinator asks leaders whether records wait for its groups. */
+  stuckGroups: 18,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -190,6 +190,7 @@ export class LedShares {
       errorCode,
       progress: share?.progress(),
       ...(share?.health.dying && { isDying: true }),
+      ...(share?.health.failing && { isFailing: true }),
       ...(share?.permits.heldBy && { heldBy: share.permits.heldBy }),
       ...(share?.scheduler?.mode.hasDelays && { waitingMs: Math.round(waitingMs(share)) }),
       ...(share && failuresMax && { failures: share.health.failures.all.slice(0, failuresMax) }),

@@ -67,6 +67,15 @@ function register(registry: Registry, sources: Sources): void {
     },
     () => perShare(({ health }) => Number(health.dying !== undefined)),
   );
+  registerGauge(
+    registry,
+    {
+      name: 'share_group_failing',
+      help: '1 if several records have failed, and none has been accepted for a minute',
+      watch: '1',
+    },
+    () => perShare(({ health }) => Number(health.failing !== undefined)),
+  );
   registerGauge(registry, { name: 'share_group_paused', help: '1 if the group is paused' }, () =>
     perShare(({ permits }) => Number(permits.isPaused)),
   );

@@ -28,7 +28,7 @@ export interface NextRecord {
 /** The response has one result for each lookup, which is null unless the broker leads the partition. */
 export const NEXT_RECORDS = definePeerService({
   name: 'groups.nextRecords',
-  since: LEVEL.keptJobs,
+  since: LEVEL.stuckGroups,
   request: json<readonly Lookup[]>(),
   response: json<readonly (NextRecord | null)[]>(),
 });
