@@ -8,7 +8,7 @@ import type { KafkaClient } from '../../kafka-client.ts';
 import { sizeOf } from '../../outgoing-record.ts';
 import { RequestError } from '../../request-error.ts';
 import { nameOf } from '../../topic-partition.ts';
-import { type Letter } from '../dead-letters/read-letters.ts';
+import type { Letter } from '../dead-letters/read-letters.ts';
 import { askJobs } from './ask-jobs.ts';
 
 /** A job is archived one commit after its letter can be read, or after a failover. */
