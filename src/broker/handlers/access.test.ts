@@ -220,7 +220,9 @@ describe('handlers', () => {
       forgottenTopicsData: [],
     });
     await ask(shareAcknowledgeApi, { ...session, shareSessionEpoch: 1 });
-    await ask(jobsApi, { action: 'forget', groupId: 'shared', topic: 't', partition: 0 });
+    for (const action of ['forget', 'copy'])
+      await ask(jobsApi, { action, groupId: 'shared', topic: 't', partition: 0 });
+    await ask(BACKUP.status.api, { command: 'status', topic: null, options: Buffer.from('{}') });
     const named = [...served.handlers.all()].map(({ api, access }) => [api.name, sorted(access)]);
     expect(Object.fromEntries([...asked].map(([name, set]) => [name, sorted([...set])]))).toEqual(
       Object.fromEntries(named),
