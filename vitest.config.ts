@@ -45,7 +45,7 @@ export default defineConfig({
         setupFiles: name === 'simulation' ? ['test/support/refuse-timeouts.ts'] : [],
       },
     })),
-    setupFiles: ['test/support/seed-properties.ts', 'test/support/watchdog.ts'],
+    setupFiles: ['test/support/seed-properties.ts', 'test/support/watchdog.ts', 'test/support/end-kafkajs-loop.ts'],
     env: {
       // No broker of a test asks the machine for its role.
       AWS_EC2_METADATA_DISABLED: 'true',

@@ -6,6 +6,7 @@ export default defineConfig({
     include: ['test/verify/**/*.verify.ts'],
     // Keeps test brokers from querying the instance metadata service.
     env: { AWS_EC2_METADATA_DISABLED: 'true' },
+    setupFiles: ['test/support/end-kafkajs-loop.ts'],
     pool: 'forks',
     maxWorkers: 1,
     testTimeout: 400_000,
