@@ -1,4 +1,4 @@
-/** Partition files have no configs, so only their records show that a topic had delayed delivery. */
+/** Partition files have no configs, so only their records show how long a topic's delays were. */
 import { runAtIn } from '../kafka-protocol/run-at-header.ts';
 import { groupBy } from '../std/group-by.ts';
 import type { BarePartition } from './bare-partitions.ts';
@@ -9,7 +9,6 @@ export interface DelayedTopic {
   readonly scheduled: number;
   /** The time until the last of them is due. */
   readonly delayMs: number;
-  /** A topic with delayed delivery would reject some of the records. */
   readonly hasMalformed: boolean;
 }
 

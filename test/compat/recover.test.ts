@@ -267,12 +267,11 @@ test('delayed jobs from bare partition files go on waiting', async () => {
 
   const copy = (prefix: string) =>
     runFlotilla(cluster, 'recover', '--from-files', files, '--prefix', prefix, '--execute');
-  await expect(copy('plain-')).rejects.toThrow('topics alter plain-orders delayed.delivery.enable=true');
+  await expect(copy('plain-')).rejects.toThrow('topics alter plain-orders delayed.delivery.max.ms=');
   const { output } = await copy('old-');
   expect(output).toContain('orders has 1 delayed job that is not due');
-  await flotilla(/topics alter old-mixed .*/.exec(output)![0]);
   for (const name of ['old-orders', 'old-mixed']) {
-    expect(await flotilla(`configs describe --topic ${name}`)).toMatch(/delayed.delivery.enable.*true/);
+    expect(await flotilla(`configs describe --topic ${name}`)).toMatch(/delayed.delivery.max.ms.*(120d|10368000000)/);
     expect(await read(cluster, name)).toHaveLength(2);
   }
 }, 60_000);

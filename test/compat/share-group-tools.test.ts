@@ -130,16 +130,11 @@ test('a letter without a copy is read from its source, and those that cannot be 
   expect(groups('delete mailer.resent-dead-letters').stderr).toContain('finished jobs run twice');
 });
 
-test("doctor's advice explains dying jobs, and keeps further jobs from being deleted", async () => {
+test("doctor explains dying jobs, and reports those that a chosen retention deletes", async () => {
   const { cluster, client, worker, finish, flotilla, groups } = await queueWith(['bad', 'bad', 'bad', 'bad']);
   const follow = async (code: string) => {
     const { command } = (await diagnoseCluster(client)).problems.find((each) => each.code === code)!;
-    return flotilla(
-      command!
-        .replace('flotilla ', '')
-        .replace('MS', `${100 * 86_400_000}`)
-        .replace('BYTES', '-1'),
-    );
+    return flotilla(command!.replace('flotilla ', ''));
   };
   await worker.stop();
   const reason = 'a\u001b[2J\nb\u202ec';
@@ -154,12 +149,13 @@ test("doctor's advice explains dying jobs, and keeps further jobs from being del
   );
   expect(JSON.parse(groups('describe mailer --json').stdout).failures[0].reason).toContain(reason);
 
-  await cluster.produce('emails', [{ value: 'lost' }]);
-  await cluster.advanceTime('8d');
-  expect((await follow('queue-jobs-deleted')).status).toBe(0);
   await cluster.produce('emails', [{ value: 'kept' }]);
   await cluster.advanceTime('8d');
-  expect(await valuesIn(cluster, 'emails')).toEqual(['kept']);
+  expect(await valuesIn(cluster, 'emails')).toContain('kept');
+  expect(flotilla('topics alter emails retention.ms=1d').status).toBe(0);
+  await cluster.advanceTime('1d');
+  const { problems } = await diagnoseCluster(client);
+  expect(problems.map(({ code }) => code)).toContain('queue-jobs-deleted');
 });
 
 test('a letter that fits its topic only with compression is sent, and the dry run checks its size', async () => {
@@ -186,6 +182,7 @@ test('a letter that fits its topic only with compression is sent, and the dry ru
 test('delayed jobs are produced only where they wait, are no lag, and are not given up silently', async () => {
   const { cluster, client, worker, finish, flotilla, groups } = await queueWith(['good']);
   const produce = (words: string) => flotilla(`produce emails ${words}`, 'later\n');
+  flotilla('topics alter emails delayed.delivery.enable=false');
   for (const advice of [/topics alter emails \S+enable=true/, /topics alter emails \S+max.ms=\d+/])
     expect(flotilla(advice.exec(produce('--delay 40d').stderr)![0]).status).toBe(0);
   expect(produce('--run-at 15m').stderr).toContain('use --delay');

@@ -1,7 +1,7 @@
 /** `flotilla recover --from-files`: the last resort, which produces the records of bare partition files again. */
 
 import type { ConfigChange } from '../../client/configs.ts';
-import { expectDelays } from '../../client/expect-delays.ts';
+import { DELAY_MAX, expectDelays } from '../../client/expect-delays.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { appendMissing } from '../../client/operations/append-missing.ts';
 import { byName, nameOf, partitionsOf } from '../../client/topic-partition.ts';
@@ -9,7 +9,6 @@ import { createTopic } from '../../client/topics.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import { bareDelays, type DelayedTopic } from '../../offline-commands/bare-delays.ts';
 import type { BarePartition } from '../../offline-commands/bare-partitions.ts';
-import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
@@ -57,7 +56,7 @@ export async function recoverFromFiles(directories: readonly string[], options: 
   if (options.json) return print(JSON.stringify({ ...outcome, partitions, deletedTopics, delayedTopics, isDone }));
   print(`${table([...COLUMNS, ...(outcome === undefined ? [] : [COPIED]), DELETED], partitions)}\n`);
   if (deletedTopics.length > 0) print(leftOut);
-  for (const each of delayedTopics) print(delayNote(each, options.prefix));
+  for (const each of delayedTopics) print(delayNote(each));
   if (!options.includeDeleted && found.some(({ mayHaveDeleted }) => mayHaveDeleted))
     print(
       'The directories do not record what was deleted from some partitions. Check their copies, and remove such records with flotilla topics trim.',
@@ -71,20 +70,15 @@ export async function recoverFromFiles(directories: readonly string[], options: 
   else print('Some partitions have other records. Copy their topics under another name with --topic and --prefix.');
 }
 
-function delayNote({ topic, scheduled, hasMalformed }: DelayedTopic, prefix = ''): string {
-  const found = `Topic ${printable(topic)} has ${counted(scheduled, 'delayed job that is', 'delayed jobs that are')} not due`;
-  if (!hasMalformed)
-    return `${found}, so its copy needs delayed.delivery.enable=true. A topic that this command creates has it.`;
-  const enable = flotillaCommand('topics', 'alter', { operand: prefix + topic }, 'delayed.delivery.enable=true');
-  return `${found}, but also malformed times, which a topic with delayed.delivery.enable=true rejects. To keep the jobs until they are due, run this after the copy and before any worker: ${enable}`;
+function delayNote({ topic, scheduled, hasMalformed }: DelayedTopic): string {
+  const jobs = counted(scheduled, 'delayed job that is', 'delayed jobs that are');
+  const malformed = hasMalformed ? ' Those with a malformed time run at once.' : '';
+  return `Topic ${printable(topic)} has ${jobs} not due. The copies of jobs keep their times.${malformed}`;
 }
 
-/** The limit is a multiple of its default. */
-function delayConfigs({ delayMs }: DelayedTopic): ConfigChange[] {
-  return [
-    { name: 'delayed.delivery.enable', value: 'true' },
-    { name: 'delayed.delivery.max.ms', value: `${Math.ceil(delayMs / MONTH_MS) * MONTH_MS}` },
-  ];
+/** A multiple of its default. */
+function delayLimit({ delayMs }: DelayedTopic): ConfigChange {
+  return { name: DELAY_MAX, value: `${Math.ceil(delayMs / MONTH_MS) * MONTH_MS}` };
 }
 
 async function copyAll(
@@ -96,14 +90,14 @@ async function copyAll(
   const { clusterId, topics } = await client.metadata(null);
   for (const [topic, own] of groupBy(found, (each) => prefix + each.topic)) {
     const { partition: last } = own.at(-1)!;
-    const delays = delayedTopics.find((each) => prefix + each.topic === topic && !each.hasMalformed);
+    const delays = delayedTopics.find((each) => prefix + each.topic === topic);
     if (topics.some(({ name }) => name === topic)) {
       await partitionsOf(client, topic, [last]);
-      if (delays) await expectDelays(client, topic, delays.delayMs);
     } else {
-      const configs = delays ? [...CONFIGS, ...delayConfigs(delays)] : CONFIGS;
+      const configs = delays ? [...CONFIGS, delayLimit(delays)] : CONFIGS;
       await createTopic(client, topic, { partitions: last + 1, configs });
     }
+    if (delays) await expectDelays(client, topic, delays.delayMs);
   }
   const partitions: Row[] = [];
   for (const each of found) {
