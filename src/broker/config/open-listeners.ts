@@ -43,6 +43,17 @@ export function rejectOpenController(config: BrokerConfig, controllerNames: read
   );
 }
 
+/** The registry takes Kafka's passwords, so only a setting may give them less protection than the Kafka listeners do. */
+export function rejectClearPasswords(config: BrokerConfig): void {
+  const isChosen =
+    config.fileValues.has('schema.registry.security.protocol') ||
+    config.listeners.some(({ name }) => securityOf(config, name).protocol === 'SASL_PLAINTEXT');
+  if (isChosen || openRegistry(config).length === 0) return;
+  throw new BrokerConfigError(
+    'schema.registry.listener would take passwords in clear, unlike the Kafka listeners. Set schema.registry.security.protocol=SSL and give clients https URLs, or set it to PLAINTEXT if this is intended',
+  );
+}
+
 /** It is served, because clients may use it. One with another name gets the warning for controller.listener.names. */
 export function controllerListenerWarnings(config: BrokerConfig): string[] {
   const listener = config.listeners.find(({ name }) => name === 'CONTROLLER');

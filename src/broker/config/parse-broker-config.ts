@@ -22,7 +22,7 @@ import {
 import { parseListenerPropertyName } from './listener-properties.ts';
 import { saslProblem } from './listener-sasl.ts';
 import { raftTlsProblem, tlsProblem } from './listener-tls.ts';
-import { controllerListenerWarnings, openListeners, rejectOpenController } from './open-listeners.ts';
+import { controllerListenerWarnings, openListeners, rejectClearPasswords, rejectOpenController } from './open-listeners.ts';
 import type { ReferencedValues } from './references.ts';
 import { localRetentionFlaw } from './remote-storage-rules.ts';
 import { defaultReplicationFactor, REPLICATION_FACTORS, type ReplicationFactorName } from './replication-factor.ts';
@@ -105,6 +105,7 @@ function parseValues(
   });
   checkTogether(config);
   rejectOpenController(config, controllerNames);
+  rejectClearPasswords(config);
   const problem = isFirst ? hostProblem(config) : undefined;
   if (problem !== undefined) throw refusal(problem.name, textOf(config, problem.name), problem.why, problem.allowed);
   return {

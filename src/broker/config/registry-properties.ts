@@ -17,7 +17,7 @@ export const REGISTRY_PROPERTIES = {
     words: ['PLAINTEXT', 'SSL'],
     default: 'PLAINTEXT',
     documentation:
-      'SSL enables TLS on schema.registry.listener, configured by listener.name.schema_registry.ssl.* or ssl.*.',
+      'SSL enables TLS on schema.registry.listener, configured by listener.name.schema_registry.ssl.* or ssl.*. It must be set if only the registry would take passwords in clear.',
   }),
   'schema.registry.authentication.required': boolean({
     default: false,
