@@ -195,6 +195,37 @@ test('a consumer that runs during the restore gets its backlog, unless the offse
   expect(await offsetsIn('refunds-bare')).toEqual(['-1', '-1']);
 }, 60_000);
 
+test('a consumer that was beyond the restored records skips none of the new ones', async (t) => {
+  await createTopic('rolled-back');
+  const consumer = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING }).consumer({
+    groupId: 'ahead',
+    allowAutoTopicCreation: false,
+    heartbeatInterval: 200,
+  });
+  t.onTestFinished(() => consumer.disconnect());
+  const seen = new Set<string>();
+  const sendAll = (name: string, length: number) =>
+    producer.send({
+      topic: 'rolled-back',
+      messages: Array.from({ length }, (_, at) => ({ value: `${name}${at}`, partition: 0 })),
+    });
+  const committed = async () =>
+    (await admin.fetchOffsets({ groupId: 'ahead', topics: ['rolled-back'] }))[0]!.partitions.map(
+      ({ offset }) => offset,
+    );
+  await consumer.subscribe({ topic: 'rolled-back', fromBeginning: true });
+  await consumer.run({ eachMessage: async ({ message }) => void seen.add(`${message.value}`) });
+  await sendAll('kept', 10);
+  await expect.poll(committed, { timeout: 30_000 }).toContain('10');
+  const { point } = (await flotilla('backup', 'now')) as { point: { number: number } };
+  await sendAll('dropped', 20);
+  await expect.poll(committed, { timeout: 30_000 }).toContain('30');
+  await admin.deleteTopics({ topics: ['rolled-back'] });
+  await flotilla('restore', '--topic', 'rolled-back', '--point', `${point.number}`);
+  await sendAll('new', 50);
+  await expect.poll(() => seen.size, { timeout: 60_000 }).toBe(80);
+}, 120_000);
+
 test('the restore does not guess which of two deleted topics with one name is meant', async () => {
   for (const count of [10, 1]) {
     await createTopic('twice');

@@ -21,6 +21,7 @@ import {
   unknownMember,
 } from './consumer/consumer-protocol.ts';
 import { type ConsumerGroupDescription, describeConsumerGroup } from './consumer/describe-consumer-group.ts';
+import { readAssignment } from './consumer-subscription.ts';
 import type { GroupClock, LeaveDone } from './group.ts';
 import { joinError, syncError } from './group-answers.ts';
 import { encodeGroupCommand, type GroupCommand } from './group-command.ts';
@@ -195,6 +196,17 @@ export class GroupShard {
     if (group !== undefined) return group.leave(identities, done);
     const codes = identities.map(() => ErrorCode.UNKNOWN_MEMBER_ID);
     done(ErrorCode.NONE, codes);
+  }
+
+  /** They rejoin, and continue at the committed offsets. KIP-848 needs none of this, because it assigns topics by id. */
+  removeReadersOf(groupId: string, topic: string): Promise<ErrorCode> {
+    const members = this.#state.consumerState(groupId) === undefined ? this.#state.group(groupId)?.members : undefined;
+    const readers = (members ?? []).filter(({ assignment }) =>
+      readAssignment(assignment)?.partitions.some((each) => each.topic === topic),
+    );
+    return new Promise((resolve) =>
+      readers.length > 0 ? this.leave(groupId, readers, resolve) : resolve(ErrorCode.NONE),
+    );
   }
 
   rebalance(groupId: string): void {

@@ -70,12 +70,15 @@ export class RestoredOffsets {
 
   async #store({ name, topicId }: NewTopic, { group, offsets }: GroupPositions): Promise<ErrorCode> {
     if (!(await this.#coordinator.refreshTopics())) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+    const existing = this.#core.cluster.image.topics.get(name);
     // The offsets of the topic that has the name now must stay.
-    if ((this.#core.cluster.image.topics.get(name)?.topicId ?? topicId) !== topicId)
-      return ErrorCode.TOPIC_ALREADY_EXISTS;
+    if (existing !== undefined && existing.topicId !== topicId) return ErrorCode.TOPIC_ALREADY_EXISTS;
     const shard = this.#coordinator.shardOf(group);
     if (typeof shard === 'number') return shard;
     const named = offsets.map((offset) => ({ ...offset, topic: name, topicId }));
+    // A consumer of the deleted topic would go on at its own position, which may be beyond the restored records.
+    const errorCode = existing === undefined ? await shard.removeReadersOf(group, name) : ErrorCode.NONE;
+    if (errorCode !== ErrorCode.NONE) return errorCode;
     return new Promise((resolve) => shard.offsets.restore(group, named, resolve));
   }
 }
