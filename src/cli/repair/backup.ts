@@ -37,7 +37,7 @@ export function addBackupCommands(program: Command): void {
     'status',
     'show the age of the newest recovery point and what it lacks; exit code 1 if the backup is failing',
   ).action((options: Shown) => withClient(options, (client) => status(client, options)));
-  command('verify', 'check that a recovery point is complete; exit code 1 if not')
+  command('verify', 'check the objects of a recovery point; exit code 1 if any are missing or corrupt')
     .option('--point <NUMBER>', 'recovery point to check (default: the newest)', wholeNumber(1))
     .option('--deep', 'read all data and verify checksums', false)
     .action((options: Shown & { point?: number; deep: boolean }) =>
@@ -156,7 +156,7 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
     if (options.deep && names.flaws.length > 0)
       print('Checksums were not compared, so other objects may be corrupt too');
     print(
-      'Brokers will upload these again for new recovery points if they still have them. Run flotilla backup verify later to check',
+      'This recovery point stays damaged. Brokers upload what they still have for newer ones, which flotilla backup verify checks later',
     );
   }
   for (const { problem } of options.json ? [] : (names.lostCopies ?? []).slice(0, LINES_MAX)) {

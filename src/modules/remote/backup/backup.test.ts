@@ -10,6 +10,7 @@ import { SeededRandom } from '../../../std/seeded-random.ts';
 import { isTiered } from './backup-keys.ts';
 import { EXTENT_RULES } from './extent-rules.ts';
 import { decodePoint } from './point.ts';
+import { checkPoint } from './restorable-point.ts';
 import { POINTS_KEPT } from './retained-points.ts';
 
 const SEEDS = 12;
@@ -100,6 +101,8 @@ it('a corrupt tiered object is reported by plain verifications and by the next l
   await verify('{"next":0}');
   expect(await verify('{}')).toMatchObject({ result: { flaws: [{ problem: expect.stringContaining('corrupt') }] } });
   expect(backup().isDamaged).toBe(true);
+  const point = (await scenario.points()).at(-1)!;
+  await expect(time.settle(checkPoint({ folder, point }, () => {}))).rejects.toThrow('cannot be restored');
 
   cluster.backupLeaders = [cluster.running.find((broker) => broker !== cluster.backupLeaders[0])!, undefined];
   await time.runFor(10_000);

@@ -18,6 +18,12 @@ export interface CorruptObjectsOptions {
   readonly log: Log;
 }
 
+export async function notedAsCorrupt(folder: BackupFolder): Promise<Set<string>> {
+  const keys = new Set<string>();
+  for await (const { key } of folder.list(DAMAGED)) keys.add(key.slice(DAMAGED.length));
+  return keys;
+}
+
 export class CorruptObjects {
   readonly #options: CorruptObjectsOptions;
   /** It includes those whose notes could not be written. */
@@ -44,7 +50,7 @@ export class CorruptObjects {
   /** Like {@link verifyNames}, and also reads the corrupt objects. */
   async verify(point: Point, scope: 'all' | 'own'): Promise<Flaw[]> {
     const { folder } = this.#options;
-    for await (const { key } of folder.list(DAMAGED)) this.#keys.add(key.slice(DAMAGED.length));
+    for (const key of await notedAsCorrupt(folder)) this.#keys.add(key);
     const known = [...this.#keys];
     const read = new Set<string>();
     const isRead = (key: string): boolean => {

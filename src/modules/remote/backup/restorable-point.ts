@@ -4,6 +4,7 @@ import { crc32c } from '../../../std/crc32c.ts';
 import type { ObjectStore } from '../../../std/object-store.ts';
 import { BackupDamageError, BackupFolder, clustersIn } from './backup-folder.ts';
 import { nameOf } from './backup-keys.ts';
+import { notedAsCorrupt } from './corrupt-objects.ts';
 import { findDeletedTopic } from './deleted-topics.ts';
 import { firstOffset, isConsistent, isIncomplete, type ObjectRange, type Point, type PointRow } from './point.ts';
 import { verifyNames } from './verify-point.ts';
@@ -152,12 +153,14 @@ async function readExisting(folder: BackupFolder, number: number): Promise<Point
   return point;
 }
 
-/** Rejects with a {@link BackupDamageError} if an object's size or a state's checksum is wrong. */
+/** Rejects with a {@link BackupDamageError} if a size is wrong, or the checksum of a state or of an object noted as corrupt. */
 export async function checkPoint(
   { folder, point }: FoundPoint,
   see: (row: PointRow, state: Uint8Array) => void,
 ): Promise<void> {
-  const problems = (await verifyNames(folder, point)).flatMap(({ problem, hasCopy }) => (hasCopy ? [] : problem));
+  const corrupt = await notedAsCorrupt(folder);
+  const flaws = await verifyNames(folder, point, 'all', (key) => corrupt.has(key));
+  const problems = flaws.flatMap(({ problem, hasCopy }) => (hasCopy ? [] : problem));
   if (problems.length > 0) throw damage(point, problems);
   await forEach(runsOf(point.rows), async (rows) => {
     const { key, position } = rows[0]!.state;
