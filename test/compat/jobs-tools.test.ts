@@ -17,6 +17,7 @@ import { handleDeadJobs } from '../../src/client/operations/jobs/handle-dead-job
 import type { Place, StateWithList } from '../../src/client/operations/jobs/job.ts';
 import { listJobs } from '../../src/client/operations/jobs/list-jobs.ts';
 import { markLetters } from '../../src/client/operations/jobs/mark-letters.ts';
+import { partitionForKey } from '../../src/client/partition-for-key.ts';
 import { deleteRecords } from '../../src/client/topics.ts';
 import { DEAD_LETTER_HEADER } from '../../src/kafka-protocol/dead-letter-headers.ts';
 import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
@@ -266,6 +267,26 @@ test('in an ordered group, only a forced retry undoes a later job of its key', a
   expect([(await handle('retried')).jobs, await dead()]).toEqual([0, [0, 1]]);
   expect(await flotilla('jobs retry mailer 1 --force --execute')).toContain('Retried 1 dead job');
   expect(await flotilla('groups resend mailer --force --execute')).toContain('1 record went to the end of emails');
+});
+
+test('a retry does not undo a later job that new partitions have taken elsewhere', async () => {
+  const { server, handler } = outage();
+  const { cluster, worker, flotilla, finish, handle } = await queueWith(handler);
+  await worker.stop();
+  const ordered = await startMailer(cluster, { orderByKey: true }, handler);
+  const [overtaken, alone] = [...'abcdefgh'].filter((key) => partitionForKey(Buffer.from(key), 2) === 1);
+  await cluster.produce(
+    'emails',
+    [overtaken, alone].map((key) => ({ key, value: `${key} paid` })),
+  );
+  await finish();
+  await ordered.stop();
+  await flotilla('topics alter emails --partitions 2');
+  server.isDown = false;
+  await startMailer(cluster, { orderByKey: true }, handler);
+  await cluster.produce('emails', [{ key: overtaken, value: 'refunded', partition: 1 }]);
+  await expect.poll(() => server.sent, { timeout: 30_000 }).toEqual(['refunded 1']);
+  expect(await handle('retried')).toMatchObject({ jobs: 1, problems: [expect.stringMatching(/@0 could undo/)] });
 });
 
 test('retries leave room for new jobs, and a retried job that is deleted is dead again', async () => {

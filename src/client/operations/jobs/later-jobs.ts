@@ -7,6 +7,7 @@ import { checksumOf, hasCopy } from '../../../kafka-protocol/dead-letter-headers
 import { contentChecksum } from '../../../kafka-protocol/jobs-api.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { runAtIn } from '../../../kafka-protocol/run-at-header.ts';
+import { entryOf } from '../../../std/entry-of.ts';
 import { groupBy } from '../../../std/group-by.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { requireOffsets } from '../../list-offsets.ts';
@@ -15,6 +16,7 @@ import { type Letter, readWhole } from '../dead-letters/read-letters.ts';
 import { askJobs, type JobGroup } from './ask-jobs.ts';
 import { findDeadJobs } from './dead-jobs.ts';
 import { placeName } from './job.ts';
+import { type KeyedJob, keyText, MovedKeys } from './moved-keys.ts';
 
 /** A job that is due sooner could start before the retry. */
 const DUE_MARGIN_MS = 60_000;
@@ -49,6 +51,10 @@ export class LaterJobs {
   readonly #scans = new Map<string, Scan>();
   /** The names of the jobs that have died and not run again. They overtake nothing. */
   #dead: Set<string> | undefined;
+  /** By the names of the dead jobs. What their own records say replaces what their letters do. */
+  readonly #keyed = new Map<string, KeyedJob>();
+  /** By topic. */
+  readonly #moved = new Map<string, MovedKeys>();
 
   constructor(options: LaterJobsOptions) {
     this.#options = options;
@@ -57,7 +63,15 @@ export class LaterJobs {
   async overtakenAmong(letters: readonly Letter[]): Promise<Set<Letter>> {
     const keyed = letters.filter((letter) => letter.key !== null || !hasCopy(letter));
     for (const ofPartition of groupBy(keyed, ({ origin }) => nameOf(origin)).values()) await this.#scan(ofPartition);
-    return new Set(keyed.filter((letter) => (this.#historyOf(letter)?.lastRun ?? -1) > letter.origin.offset));
+    const overtaken = new Set(keyed.filter((each) => (this.#historyOf(each)?.lastRun ?? -1) > each.origin.offset));
+    for (const [topic, own] of groupBy(keyed, ({ origin }) => origin.topic)) {
+      const jobs = own.flatMap((letter) => {
+        const job = this.#keyed.get(nameOfJob(letter));
+        return job === undefined || overtaken.has(letter) ? [] : { ...job, letter };
+      });
+      for (const { letter } of await this.#movedKeysOf(topic).overtakenAmong(jobs)) overtaken.add(letter);
+    }
+    return overtaken;
   }
 
   didRetry(letter: Letter): void {
@@ -68,6 +82,26 @@ export class LaterJobs {
 
   #historyOf(letter: Letter): KeyHistory | undefined {
     return this.#scans.get(nameOf(letter.origin))?.byJob.get(nameOfJob(letter));
+  }
+
+  #movedKeysOf(topic: string): MovedKeys {
+    const { client, signal } = this.#options;
+    const mayHaveRun = async (source: TopicPartition, record: LogRecord): Promise<boolean> =>
+      this.#deadNamesOf(source, record).length === 0 &&
+      this.#mayHaveRun(source, record, { lastRun: -1, isHeldUp: false });
+    return entryOf(this.#moved, topic, () => {
+      const keys = Array.from(this.#keyed.values(), ({ key }) => keyText(key));
+      return new MovedKeys({ client, topic, keys, signal, mayHaveRun });
+    });
+  }
+
+  #deadNamesOf(source: TopicPartition, record: LogRecord): string[] {
+    const place = placeName({ ...source, offset: record.offset });
+    return [`${place} ${contentChecksum(record)}`, `${place} -1`].filter((name) => this.#dead!.has(name));
+  }
+
+  #noteKey(name: string, { partition }: TopicPartition, { key, timestamp }: LogRecord): void {
+    if (key !== null) this.#keyed.set(name, { partition, key: Uint8Array.from(key), timestamp });
   }
 
   /** Continues the partition's scan to its end, or starts again if that has missed one of the letters' jobs. */
@@ -95,13 +129,15 @@ export class LaterJobs {
 
   async #note(source: TopicPartition, record: LogRecord, { byKey, byJob }: Scan): Promise<void> {
     if (record.key === null) return;
-    const key = Buffer.from(record.key).toString('latin1');
-    const place = placeName({ ...source, offset: record.offset });
-    const names = [`${place} ${contentChecksum(record)}`, `${place} -1`].filter((name) => this.#dead!.has(name));
+    const key = keyText(record.key);
+    const names = this.#deadNamesOf(source, record);
     const history = byKey.get(key);
     if (names.length > 0) {
       byKey.set(key, history ?? { lastRun: -1, isHeldUp: false });
-      for (const name of names) byJob.set(name, byKey.get(key)!);
+      for (const name of names) {
+        byJob.set(name, byKey.get(key)!);
+        this.#noteKey(name, source, record);
+      }
     } else if (history !== undefined && (await this.#mayHaveRun(source, record, history))) {
       history.lastRun = record.offset;
     }
@@ -125,7 +161,10 @@ export class LaterJobs {
     const names = new Set<string>();
     const search = { selection: {}, lookBack: 0, signal };
     for await (const { dead, handled } of findDeadJobs(client, jobGroup, letterPartitions, search)) {
-      for (const { letter } of dead) names.add(nameOfJob(letter));
+      for (const { letter } of dead) {
+        names.add(nameOfJob(letter));
+        this.#noteKey(nameOfJob(letter), letter.origin, letter);
+      }
       for (const [letter, how] of handled) if (how !== 'retried') names.add(nameOfJob(letter));
     }
     return names;
