@@ -49,7 +49,7 @@ function stuckGroup(group: StandingGroup): Finding {
     severity: 'warning',
     group: groupId,
     ...aboutPartitions(`Consumer group ${shortened(groupId)} is stuck`, partitions.map(nameOf)),
-    cause: `It has members, but the record at offset ${first.progress.next} of ${nameOf(first)} has waited for a commit for ${ageText(first.progress.waitedMs)}. The consumer fails, hangs, is paused, or commits rarely`,
+    cause: `It has members, but the record at offset ${first.progress.next} of ${nameOf(first)} has waited for a commit for ${ageText(first.progress.waitedMs)}. The consumer fails, hangs, is paused, or commits rarely. kafkajs commits only after each batch, unless it has autoCommitInterval`,
     consequence: CONSEQUENCE,
     ...adviseUnblocking(group),
   };
@@ -63,7 +63,7 @@ function adviseUnblocking({ groupId, partitions }: StandingGroup): Advice {
   const { next } = progress;
   const view = flotillaCommand('consume', { operand: topic }, '--partition', partition, '--from', next, '--limit', 1);
   return advise(
-    `${text}. ${view} shows the record. For a dry run that skips it`,
+    `${text}. ${view} shows the record. If the log blames it, this dry run skips it`,
     flotillaCommand(
       'groups',
       'reset',

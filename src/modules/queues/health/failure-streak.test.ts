@@ -17,15 +17,15 @@ function queue() {
     configs: () => configs,
   };
   const health = new ShareHealth(host as never);
-  const settle = (from: number, to: number, outcome: ShareOutcome): void =>
-    health.noteSettled([{ from, to, outcome, deliveries: 1, details: NO_DETAILS }]);
+  const settle = (from: number, to: number, outcome: ShareOutcome, deliveries = 1): void =>
+    health.noteSettled([{ from, to, outcome, deliveries, details: NO_DETAILS }]);
   return {
     configs,
     settle,
     /** Fails the jobs every ten seconds. */
-    async keepFailing(from: number, to: number, seconds: number): Promise<void> {
+    async keepFailing(from: number, to: number, seconds: number, firstAttempt = 1): Promise<void> {
       for (let second = 0; second < seconds; second += 10) {
-        settle(from, to, 'released');
+        settle(from, to, 'released', firstAttempt + second / 10);
         await time.runFor(10_000);
       }
     },
@@ -47,16 +47,17 @@ test('a queue whose attempts all fail is reported after a minute, until one succ
   expect(codes()).toEqual([]);
 });
 
-test('bad jobs that are retried after the good ones are not reported, nor is a single job', async () => {
-  for (const [good, bad] of [
-    [100, 4],
-    [0, 1],
-  ] as const) {
-    const { settle, keepFailing, codes } = queue();
-    settle(0, good, 'accepted');
-    await keepFailing(good, good + bad, 300);
-    expect(codes()).toEqual([]);
-  }
+test.each([
+  ['bad jobs that are retried after the good ones', { jobs: 4, firstAttempt: 2, isOrdered: false }, []],
+  ['a single job', { jobs: 1, firstAttempt: 1, isOrdered: false }, []],
+  ['two new jobs', { jobs: 2, firstAttempt: 1, isOrdered: false }, ['queue-jobs-failing']],
+  ['a new job that holds up its key', { jobs: 1, firstAttempt: 1, isOrdered: true }, ['queue-jobs-failing']],
+])('the findings for %s, after many successes', async (_, { jobs, firstAttempt, isOrdered }, expected) => {
+  const { settle, keepFailing, codes, configs } = queue();
+  configs['share.key.ordering.enable'] = isOrdered;
+  settle(0, 100, 'accepted');
+  await keepFailing(100, 100 + jobs, 300, firstAttempt);
+  expect(codes()).toEqual(expected);
 });
 
 test('the finding gives way when the jobs die', async () => {

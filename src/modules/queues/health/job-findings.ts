@@ -3,6 +3,7 @@
 import { type Advice, advise, type Finding } from '../../../admin-api/finding.ts';
 import { ageText } from '../../../std/age-text.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
+import { counted } from '../../../std/counted.ts';
 import type { SharePartition } from '../share-partition.ts';
 import { byGroup, partitionName } from './affected-groups.ts';
 import { OLD_MS, olderThan, oldestLock, runningMs, waitingMs } from './job-ages.ts';
@@ -54,7 +55,7 @@ function* failingJobs(shares: readonly SharePartition[]): Generator<Finding> {
       code: 'queue-jobs-failing',
       severity: 'warning',
       ...about('fails every attempt'),
-      cause: `In ${partitionName(first)}, ${jobs} jobs have failed and none has succeeded for ${ageText(durationMs)}`,
+      cause: `In ${partitionName(first)}, ${counted(jobs, 'job has', 'jobs have')} failed and none has succeeded for ${ageText(durationMs)}`,
       consequence: 'The jobs are retried until they run out of attempts, and then die',
       ...adviseDescribing(
         'Fix what makes them fail, or pause the group to save their attempts. To see the reasons',

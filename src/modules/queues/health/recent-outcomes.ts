@@ -17,10 +17,6 @@ export class RecentOutcomes {
   #diedMs = Number.NEGATIVE_INFINITY;
   #hasAcceptedSince = false;
 
-  get accepted(): number {
-    return this.#total.ended - this.#total.dead;
-  }
-
   add({ ended, dead }: Outcomes, nowMs: number): void {
     if (ended === 0) return;
     if (nowMs - (this.#minutes.at(-1)?.startMs ?? Number.NEGATIVE_INFINITY) >= MINUTE_MS) {

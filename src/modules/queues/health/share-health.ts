@@ -39,7 +39,7 @@ export class ShareHealth {
   /** The current streak of failures, if every attempt fails. A paused group makes none. */
   get failing(): Streak | undefined {
     const { clock, configs } = this.#host;
-    const streak = this.#streak.failing(this.#outcomes.accepted, clock.monotonicMs());
+    const streak = this.#streak.failing(configs()['share.key.ordering.enable'], clock.monotonicMs());
     return streak && !configs()['share.delivery.paused'] ? streak : undefined;
   }
 
