@@ -23,12 +23,15 @@ describe('option values', () => {
   it.each([
     ['retention.ms=7d', '604800000'],
     ['retention.ms=-1', '-1'],
-    ['retention.bytes=7m', '7m'],
     ['retention.bytes=7MB', '7000000'],
     ['retention.ms=', null],
     ['cleanup.policy=[]', ''],
   ])('passes the config %s on as %s', (text, value) => {
     expect(collectConfig(text)).toMatchObject([{ value }]);
+  });
+
+  it.each(['retention.bytes=7m', 'retention.ms=1w'])('names the units for %s', (text) => {
+    expect(() => collectConfig(text)).toThrow('has no such unit. Write it like');
   });
 
   it('does not take an empty cleanup.policy, which keeps all records, for a reset', () => {

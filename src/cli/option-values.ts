@@ -85,7 +85,11 @@ export function collectConfig(text: string, previous: readonly ConfigChange[] = 
       'Write cleanup.policy=[] to keep all records, or use flotilla configs reset for the default, which may delete them.',
     );
   }
-  const stored = value === '[]' ? '' : `${quantityOf(name)?.parse(value) ?? value}`;
+  const quantity = quantityOf(name);
+  const amount = quantity?.parse(value);
+  if (quantity !== undefined && amount === undefined && /^\d.*[a-z]$/i.test(value))
+    throw new InvalidArgumentError(`${name} has no such unit. Write it like ${quantity.examples}.`);
+  const stored = value === '[]' ? '' : `${amount ?? value}`;
   return [...previous, { name, value: value === '' ? null : stored }];
 }
 

@@ -304,6 +304,19 @@ test('a reset is a dry run by default, waits for members to leave, and rejects a
   expect(await position()).toBe(9);
 });
 
+test('a dry run says what a default or compaction would delete', async () => {
+  await flotilla('topics create inheriting --partitions 1');
+  const producer = await Producer.open(client, 'inheriting');
+  await producer.send([{ key: null, value: Buffer.from('old'), timestamp: Date.now() - 3 * 86_400_000 }]);
+  expect(await flotilla('configs set --cluster log.retention.ms=2d --dry-run')).toMatch(
+    /172800000 \(2d\).*would delete up to \d+ record/s,
+  );
+  expect(await flotilla('configs set --topic inheriting cleanup.policy=compact --dry-run')).toContain(
+    'Compaction would',
+  );
+  await expect(flotilla('configs set --topic inheriting retention.ms=1w')).rejects.toThrow('90s, 15m');
+});
+
 test('configs are validated in a dry run, set and reset', async () => {
   await flotilla('topics create tuned --partitions 1');
   const retention = async () => JSON.parse(await flotilla('configs describe --topic tuned retention.ms --json'))[0];

@@ -147,7 +147,7 @@ class KraftProperties {
       const why = protocol.startsWith('SASL_')
         ? `The controller listener ${name} uses SASL, but brokers authenticate each other only by certificates`
         : `The controller listener ${name} has no valid security protocol`;
-      const allowed = `${name}:SSL for mutual TLS, or ${name}:PLAINTEXT on a network that only brokers can reach`;
+      const allowed = `${name}:SSL for mutual TLS, or ${name}:PLAINTEXT with raft.network.trusted=true if only brokers can reach it`;
       throw refusal(PROTOCOLS, this.#text(PROTOCOLS) ?? '', why, allowed);
     }
   }

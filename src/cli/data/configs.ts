@@ -8,8 +8,14 @@ import {
   expectKnownConfigs,
 } from '../../client/configs.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import { planRetention, type RetentionPlan, type UnknownRetention } from '../../client/operations/retention-plan.ts';
+import {
+  planDefaults,
+  planRetention,
+  type RetentionPlan,
+  type UnknownRetention,
+} from '../../client/operations/retention-plan.ts';
 import { counted } from '../../std/counted.ts';
+import { quantityOf } from '../../std/quantities.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
 import { collectConfig, wholeNumber } from '../option-values.ts';
 import { type Column, print, show } from '../terminal.ts';
@@ -96,9 +102,15 @@ async function describe(client: KafkaClient, keys: readonly string[], options: C
 
 const CHANGES: readonly Column<Changed>[] = [
   { title: 'CONFIG', text: ({ name }) => name },
-  { title: 'BEFORE', text: ({ before }) => before ?? '-' },
-  { title: 'AFTER', text: ({ value }) => value ?? '(default)' },
+  { title: 'BEFORE', text: ({ name, before }) => (before === null ? '-' : withUnit(name, before)) },
+  { title: 'AFTER', text: ({ name, value }) => (value === null ? '(default)' : withUnit(name, value)) },
 ];
+const COMPACTION = 'Compaction would delete every record that has a later one with its key.\n';
+
+function withUnit(name: string, value: string): string {
+  const quantity = /^[1-9]\d*$/.test(value) ? quantityOf(name) : undefined;
+  return quantity === undefined ? value : `${value} (${quantity.write(BigInt(value))})`;
+}
 
 async function change(client: KafkaClient, changes: readonly ConfigChange[], options: ConfigOptions): Promise<void> {
   const resource = resourceOf(options);
@@ -112,14 +124,24 @@ async function change(client: KafkaClient, changes: readonly ConfigChange[], opt
   show(options, changed, CHANGES);
   warnOfCodec(changes);
   if (!options.dryRun || options.json) return;
-  const plan = resource.kind === 'topic' ? await planRetention(client, resource.name, configs, changes) : undefined;
-  if (plan !== undefined) print(`\n${lossText(plan)}`);
+  const plans =
+    resource.kind === 'topic'
+      ? [await planRetention(client, resource.name, configs, changes)].filter((plan) => plan !== undefined)
+      : await planDefaults(client, changes);
+  if (plans.length > 0) print(`\n${changed.some(startsCompaction) ? COMPACTION : ''}${lossText(plans)}`);
   print('\nDry run: the change is valid. Nothing was changed.');
 }
 
-function lossText(plan: RetentionPlan | UnknownRetention): string {
-  if ('unknown' in plan) return `Retention may delete records, which cannot be counted: ${plan.unknown}`;
-  const records = plan.expiries.reduce((sum, { from, to }) => sum + to - from, 0);
-  if (records === 0) return 'No record would expire now.';
-  return `Retention would delete ${plan.isEstimate ? 'about' : 'up to'} ${counted(records, 'record')}.`;
+function startsCompaction({ name, before, value }: Changed): boolean {
+  return name.endsWith('cleanup.policy') && value?.includes('compact') === true && !before?.includes('compact');
+}
+
+function lossText(plans: readonly (RetentionPlan | UnknownRetention)[]): string {
+  const unknown = plans.find((plan) => 'unknown' in plan);
+  if (unknown !== undefined) return `Retention may delete records, which cannot be counted: ${unknown.unknown}`;
+  const known = plans.filter((plan) => 'expiries' in plan);
+  const records = known.flatMap(({ expiries }) => expiries).reduce((sum, { from, to }) => sum + to - from, 0);
+  if (records === 0) return 'Retention would delete no record now.';
+  const isEstimate = known.some((plan) => plan.isEstimate);
+  return `Retention would delete ${isEstimate ? 'about' : 'up to'} ${counted(records, 'record')}.`;
 }

@@ -30,9 +30,13 @@ export function addTransactionCommands(program: Command): void {
     .action((options: Options & { all: boolean }) =>
       withClient(options, (client) =>
         failingIfPartial(async (onPartial) => {
-          const found = await listTransactions(client, options.all, onPartial);
+          let isWhole = true;
+          const found = await listTransactions(client, options.all, (error) => {
+            isWhole = false;
+            onPartial(error);
+          });
           if (found.length > 0 || options.json) show(options, found, TRANSACTIONS);
-          else print(options.all ? 'There are no transactional ids' : 'No transaction is open');
+          else if (isWhole) print(options.all ? 'There are no transactional ids' : 'No transaction is open');
         }),
       ),
     );

@@ -1,4 +1,5 @@
 /** The records that a change of a topic's configs leaves to retention. */
+import pMap from 'p-map';
 import { describeLogDirsApi } from '../../kafka-protocol/messages/describe-log-dirs.ts';
 import { messageOf } from '../../std/message-of.ts';
 import { type Config, type ConfigChange, describeConfigs } from '../configs.ts';
@@ -35,6 +36,8 @@ const DEFAULTS: Readonly<Record<string, readonly (readonly [name: string, factor
 };
 /** A plan does not wait for an offline partition to come back. */
 const LOOKUP = { timeoutMs: 3000 };
+const TOPICS_AT_ONCE = 8;
+const NO_EXPIRY: RetentionPlan = { expiries: [], cutMs: 0, isEstimate: false };
 
 /** Undefined if the changes are of other configs. `configs` are the topic's current ones. */
 export async function planRetention(
@@ -51,7 +54,7 @@ export async function planRetention(
     return isReset ? clusterDefault(client, name) : (changed.get(name) ?? current?.value ?? '');
   }
   try {
-    if (!(await valueAfter('cleanup.policy')).includes('delete')) return { expiries: [], cutMs: 0, isEstimate: false };
+    if (!(await valueAfter('cleanup.policy')).includes('delete')) return NO_EXPIRY;
     const limitOf = async (name: string): Promise<number> =>
       changed.has(name) || changed.has('cleanup.policy') ? Number(await valueAfter(name)) : -1;
     const limits = { ms: await limitOf('retention.ms'), bytes: await limitOf('retention.bytes') };
@@ -61,6 +64,30 @@ export async function planRetention(
   } catch (error) {
     return { unknown: messageOf(error) };
   }
+}
+
+/** What a change of the cluster's defaults means for the topics that have no value of their own. */
+export async function planDefaults(
+  client: KafkaClient,
+  changes: readonly ConfigChange[],
+): Promise<(RetentionPlan | UnknownRetention)[]> {
+  const inherited = Object.entries(DEFAULTS).flatMap(([name, properties]) =>
+    changes.filter((change) => change.name === properties[0]![0]).map(({ value }) => ({ name, value })),
+  );
+  if (inherited.length === 0) return [];
+  if (inherited.some(({ value }) => value === null))
+    return [{ unknown: "The defaults of the brokers' files apply again" }];
+  const planTopic = async (name: string): Promise<RetentionPlan | UnknownRetention | undefined> => {
+    const configs = await describeConfigs(client, { kind: 'topic', name });
+    const isInherited = (change: ConfigChange): boolean =>
+      configs.find((each) => each.name === change.name)?.source !== 'topic';
+    return planRetention(client, name, configs, inherited.filter(isInherited));
+  };
+  const topics = (await client.metadata(null)).topics.filter(({ isInternal }) => !isInternal);
+  const plans = await pMap(topics, ({ name }) => planTopic(name!).catch((error) => ({ unknown: messageOf(error) })), {
+    concurrency: TOPICS_AT_ONCE,
+  });
+  return [NO_EXPIRY, ...plans.filter((each) => each !== undefined)];
 }
 
 async function clusterDefault(client: KafkaClient, name: string): Promise<string> {
