@@ -1,14 +1,14 @@
 import { describe, expect, type TestContext, test } from 'vitest';
-import { clusterForTest, PATIENT } from '../../test/support/testing-package.ts';
+import { clusterForTest, connected, kafkaOf, PATIENT, valuesIn } from '../../test/support/testing-package.ts';
 import { until } from '../../test/support/until.ts';
 import { createClient, parseEndpoints } from '../cli/connection-options.ts';
-import { ownConfigs } from '../client/configs.ts';
+import { alterConfigs, ownConfigs } from '../client/configs.ts';
 import type { Handler, WorkerOptions } from './queue.d.cts';
 import { openQueue, RejectJobError, RetryJobError, startWorker } from './queue.ts';
 
 const PATIENTLY = { timeout: '30s' } as const;
 
-/** The topic is an ordinary one, and the queue and the worker have only the required options. */
+/** The topic is an ordinary one, as if the queue could not alter it. The worker has only the required options. */
 async function shortestProgram(t: TestContext, configs = {}) {
   const cluster = await clusterForTest({
     brokers: 1,
@@ -19,6 +19,7 @@ async function shortestProgram(t: TestContext, configs = {}) {
   const client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrapServers), timeout: 30 });
   const queue = await openQueue(where);
   t.onTestFinished(() => Promise.all([queue.close(), client.close()]).then(() => {}));
+  await alterConfigs(client, { kind: 'topic', name: 'emails' }, [{ name: 'retention.unfinished.ms', value: null }]);
   const work = async (handler: Handler, options: Partial<WorkerOptions> = {}) => {
     const worker = await startWorker({ ...where, group: 'mailer', onError() {}, ...options }, handler);
     t.onTestFinished(() => worker.stop({ timeoutMs: 0 }));
@@ -67,6 +68,31 @@ describe('with default settings', () => {
     await until(() => runs.length === 4);
     expect(runs.slice(2).sort()).toEqual(['delayed', 'postponed']);
     expect((await cluster.records('dlq.mailer')).map(({ value }) => value)).toEqual(['dead']);
+  });
+
+  test('jobs outlast the retention before the first worker, unless the topic has its own', async (t) => {
+    const topics = { emails: 1, brief: { partitions: 1, configs: { 'retention.ms': 86_400_000 } } };
+    const cluster = await clusterForTest({ brokers: 1, properties: PATIENT, topics });
+    for (const topic of Object.keys(topics)) {
+      const queue = await openQueue({ brokers: cluster.brokers, topic });
+      t.onTestFinished(() => queue.close());
+      await queue.add({ value: 'invoice' });
+    }
+    await cluster.advanceTime('8d');
+    expect([await valuesIn(cluster, 'emails'), await valuesIn(cluster, 'brief')]).toEqual([['invoice'], []]);
+  });
+
+  test('jobs outlast the retention in a partition that was added while the workers were down', async (t) => {
+    const { cluster, queue, work } = await shortestProgram(t);
+    const worker = await work(() => {});
+    await queue.add({ value: 'first' });
+    await cluster.waitForLag('mailer', 0, PATIENTLY);
+    await worker.stop();
+    const admin = await connected(kafkaOf(cluster).admin());
+    await admin.createPartitions({ topicPartitions: [{ topic: 'emails', count: 2 }] });
+    await cluster.produce('emails', [{ value: 'invoice', partition: 1 }]);
+    await cluster.advanceTime('8d');
+    expect(await valuesIn(cluster, 'emails')).toEqual(['invoice']);
   });
 
   test("a dead-letter topic that its reader has created is adopted, and stays out of the backup with the jobs' topic", async (t) => {

@@ -24,9 +24,14 @@ test.each([
 test.each([
   [{ retryAt: new Date(1500) }, 500, false],
   [{ retryAt: new Date(0) }, 1000, false],
-  [{ delayMs: Infinity }, 2 ** 31 - 1, false],
+  [{ delayMs: 2 ** 31 - 1 }, 2 ** 31 - 1, false],
   [{ delayMs: Number.NaN }, -1, true],
 ])('the retry %o has the delay %d', (options, delayMs, isAttempt) => {
   const error = new RetryJobError('Busy', { ...options, countsAsAttempt: false });
   expect(judge(error, 1000).failure).toMatchObject({ delayMs, isAttempt });
+});
+
+test.each([{ retryAt: new Date(28 * 86_400_000) }, { delayMs: Infinity }])('the retry %o is too late', (options) => {
+  const failure = { reason: 'A retry can wait for 24 days at most: Busy' };
+  expect(judge(new RetryJobError('Busy', options), 0)).toMatchObject({ isRejected: true, failure });
 });

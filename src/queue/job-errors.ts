@@ -39,7 +39,11 @@ export class RetryJobError extends Error {
 export function judge(thrown: unknown, nowMs: number): { error: Error; failure: Failure; isRejected: boolean } {
   try {
     const error = toError(thrown);
-    return { error, failure: failureOf(error, nowMs), isRejected: isRejection(error) };
+    const failure = failureOf(error, nowMs);
+    if (failure.delayMs <= DELAY_MS_MAX) return { error, failure, isRejected: isRejection(error) };
+    // The job must not run before its time.
+    const reason = limitedReason(`A retry can wait for 24 days at most: ${failure.reason}`);
+    return { error, failure: { reason, delayMs: -1, isAttempt: true }, isRejected: true };
   } catch {
     const reason = 'The handler threw a value that cannot be read';
     const error = new Error(reason, { cause: thrown });
@@ -65,7 +69,7 @@ function failureOf(error: Error, nowMs: number): Failure {
   if (Number.isNaN(chosenMs)) return { reason, delayMs: -1, isAttempt: true };
   const isAttempt = countsAsAttempt !== false;
   if (chosenMs <= 0) return { reason, delayMs: isAttempt ? 0 : OVERDUE_DELAY_MS, isAttempt };
-  return { reason, delayMs: Math.min(Math.ceil(chosenMs), DELAY_MS_MAX), isAttempt };
+  return { reason, delayMs: Math.ceil(chosenMs), isAttempt };
 }
 
 /** Node's own errors often say little by themselves: "fetch failed" has a cause, and an AggregateError only a code. */

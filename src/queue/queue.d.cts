@@ -121,7 +121,7 @@ export interface JobTrace {
 export declare function startWorker(options: WorkerOptions, handler: Handler): Promise<Worker>;
 
 export interface QueueOptions extends ClientOptions {
-  /** For a topic that `openQueue` creates. An existing topic is never changed. Default: the cluster's `num.partitions`. */
+  /** For a topic that `openQueue` creates. An existing topic keeps its partitions. Default: the cluster's `num.partitions`. */
   partitions?: number | undefined;
   /** If a partition stores nothing for this long, the jobs that wait for it fail. Default: 30 seconds. */
   timeoutMs?: number | undefined;

@@ -123,7 +123,14 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     });
   }
 
+  /** Lets retention keep the jobs in partitions that were added while their workers were down. */
+  async keepNewPartitions(): Promise<void> {
+    for (const { shares } of [...this.shards()])
+      for (const groupId of shares.withoutMembers()) await this.shareOffsets.keepNewPartitions(shares, groupId);
+  }
+
   protected expire(): void {
+    void this.keepNewPartitions();
     for (const shard of this.shards()) {
       shard.offsets.expire();
       shard.shares.expire();

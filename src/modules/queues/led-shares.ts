@@ -33,7 +33,7 @@ import { LedPermits } from './limits/led-permits.ts';
 import { RECORD_LOCKS, SHARE_GROUPS, WAITING_RECORDS } from './queue-limits.ts';
 import { SharePartition } from './share-partition.ts';
 import { groupUsage, lockUsage, waitingUsage } from './share-usage.ts';
-import { changeShare, startShare } from './start-share.ts';
+import { changeShare, startForWorkers, startShare } from './start-share.ts';
 import { TraitProposer } from './trait-proposer.ts';
 import { WaitingFetches } from './waiting-fetches.ts';
 
@@ -179,10 +179,10 @@ export class LedShares {
   async administer({ action, groupId, failuresMax }: ShareOffsetsRequest, target: ShareTarget): Promise<ShareResult> {
     const log = this.partitionOf(target);
     if (typeof log === 'number' || !(await confirmed(log))) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
-    const errorCode =
-      action === 'describe'
-        ? ErrorCode.NONE
-        : await changeShare(log, { kind: action, groupId, offset: target.offset ?? 0 });
+    let errorCode: ErrorCode = ErrorCode.NONE;
+    if (action === 'keep') errorCode = await startForWorkers(log, groupId);
+    else if (action !== 'describe')
+      errorCode = await changeShare(log, { kind: action, groupId, offset: target.offset ?? 0 });
     if (!log.isReady || this.#isStopped) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     const share = this.find(log, groupId) ?? (await this.#restarting.get(log.shares.get(groupId)));
     if (share === undefined && log.shares.has(groupId)) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
@@ -191,6 +191,7 @@ export class LedShares {
       progress: share?.progress(),
       ...(share?.health.dying && { isDying: true }),
       ...(share?.health.failing && { isFailing: true }),
+      ...(share?.host.state.traits.hasWorkers && { hasWorkers: true }),
       ...(share?.permits.heldBy && { heldBy: share.permits.heldBy }),
       ...(share?.scheduler?.mode.hasDelays && { waitingMs: Math.round(waitingMs(share)) }),
       ...(share && failuresMax && { failures: share.health.failures.all.slice(0, failuresMax) }),

@@ -4,6 +4,7 @@ import type { ShareConfigs } from '../../broker/config/share-configs.ts';
 import { PartitionDamageError } from '../../broker/partition/log/partition-damage-error.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import type { ShareChange } from '../../broker/partition/shares/share-command.ts';
+import { NO_TRAITS } from '../../broker/partition/shares/share-traits.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
@@ -40,6 +41,13 @@ export async function startShare(
   const { endOffset } = log.endOffsetForEpoch(start.leaderEpoch);
   const kind = start.offset > 0 && cluster.image.featureLevel >= LEVEL.skippedJobs ? 'startLater' : 'start';
   return (await changeShare(log, { kind, groupId, offset: Math.min(start.offset, endOffset) })) === ErrorCode.NONE;
+}
+
+/** A group that has already started stays where it is. */
+export async function startForWorkers(log: Partition, groupId: string): Promise<ErrorCode> {
+  const traits = { ...NO_TRAITS, hasWorkers: true };
+  const errorCode = await changeShare(log, { kind: 'start', groupId, offset: 0 });
+  return errorCode || changeShare(log, { kind: 'addTraits', groupId, traits });
 }
 
 export function changeShare(log: Partition, change: ShareChange): Promise<ErrorCode> {

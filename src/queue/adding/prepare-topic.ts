@@ -1,15 +1,18 @@
-/** Creates a queue's topic if it is missing. An existing one is never changed. */
+/** Creates a queue's topic if it is missing, and lets retention know that it has jobs. */
 
+import { alterConfigs, type Config, describeConfigs, latestConfigs } from '../../client/configs.ts';
 import { DELAYS } from '../../client/expect-delays.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
+import { unlessRejected } from '../../client/request-error.ts';
 import { createTopic } from '../../client/topics.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { QUEUE_UNFINISHED_MS } from '../../std/job-retention.ts';
-import { missingDefaults } from '../own-configs.ts';
+import { find, missingDefaults } from '../own-configs.ts';
 import { expectAllowed, hasCode, needs } from '../permissions.ts';
 import type { QueueOptions } from '../queue.d.cts';
 
-const CONFIGS = { [DELAYS]: 'true', 'retention.unfinished.ms': `${QUEUE_UNFINISHED_MS}` };
+const MARK = { name: 'retention.unfinished.ms', value: `${QUEUE_UNFINISHED_MS}` };
+const CONFIGS = { [DELAYS]: 'true', [MARK.name]: MARK.value };
 /** For Kafka, and below feature level 16. The cluster's default could be to compact the jobs. */
 const PLAIN_CONFIGS = { 'cleanup.policy': 'delete' };
 
@@ -23,7 +26,23 @@ export async function prepareTopic(client: KafkaClient, options: QueueOptions, k
   const { topic } = options;
   if (mayBeMissing(known))
     await create(client, options).catch(needs(`Create on topic ${topic}, which is missing`, [], 'queue'));
-  return expectAllowed(client, topic, 'write').catch(needs(`Write on topic ${topic}`, [], 'queue'));
+  const metadata = await expectAllowed(client, topic, 'write').catch(needs(`Write on topic ${topic}`, [], 'queue'));
+  await markAsQueue(client, topic).catch(unlessRejected);
+  return metadata;
+}
+
+/** Until a worker has fetched from it, nothing else tells a broker that a topic from another tool has jobs. */
+async function markAsQueue(client: KafkaClient, name: string): Promise<void> {
+  const resource = { kind: 'topic', name } as const;
+  if (!needsMark(await describeConfigs(client, resource))) return;
+  // One broker may not have heard of a retention that was just chosen.
+  if (needsMark(await latestConfigs(client, resource))) await alterConfigs(client, resource, [MARK]);
+}
+
+function needsMark(configs: readonly Config[]): boolean {
+  const isChosen = (name: string): boolean => find(configs, name)?.source === 'topic';
+  const canHaveMark = find(configs, MARK.name) !== undefined && find(configs, 'cleanup.policy')?.value === 'delete';
+  return canHaveMark && ![MARK.name, 'retention.ms'].some(isChosen);
 }
 
 async function create(

@@ -33,6 +33,8 @@ export async function advanceTime(brokers: TestBrokers, byMs: number): Promise<v
   await skipRateLimits(brokers, byMs);
   for (const share of sharesOn(brokers.majority())) share.sweepNow();
   await untilTicked(brokers);
+  for (const each of brokers.majority().flatMap(({ coordinators }) => coordinators))
+    if (each instanceof GroupCoordinator) await each.keepNewPartitions();
   await brokers.until(async () => {
     const side = brokers.majority();
     const before = progressOn(side);

@@ -30,6 +30,8 @@ export interface ShareResult {
   readonly progress?: ShareProgress | undefined;
   readonly isDying?: boolean;
   readonly isFailing?: boolean;
+  /** Retention keeps the group's jobs. */
+  readonly hasWorkers?: boolean;
   readonly heldBy?: ShareHold;
   /** The whole milliseconds that the oldest available job has waited, if the topic has delayed delivery. */
   readonly waitingMs?: number;
@@ -37,7 +39,8 @@ export interface ShareResult {
 }
 
 export interface ShareOffsetsRequest {
-  readonly action: 'describe' | 'reset' | 'delete';
+  /** With `keep`, a group of workers starts at the beginning of a partition that it lacks. That needs feature level 18. */
+  readonly action: 'describe' | 'reset' | 'delete' | 'keep';
   readonly groupId: string;
   readonly targets: readonly ShareTarget[];
   /** How many reasons of failures each result may have. Older leaders send none. */

@@ -219,10 +219,15 @@ export class ShareGroups {
 
   /** A group's progress never expires, so only groups without members and topics do. */
   expire(): void {
-    for (const [groupId, { topics }] of this.#state.shareGroups) {
-      if (this.#availability(groupId) !== ErrorCode.NONE || this.#sizeOf(groupId) > 0) continue;
-      void (topics.length === 0 ? this.delete(groupId) : this.#forgetDeletedTopics(groupId));
-    }
+    for (const groupId of this.withoutMembers())
+      void (this.stateOf(groupId).topics.length === 0 ? this.delete(groupId) : this.#forgetDeletedTopics(groupId));
+  }
+
+  /** It leaves out those that cannot be changed now. */
+  withoutMembers(): string[] {
+    return [...this.#state.shareGroups.keys()].filter(
+      (groupId) => this.#availability(groupId) === ErrorCode.NONE && this.#sizeOf(groupId) === 0,
+    );
   }
 
   #propose(command: GroupCommand): Promise<ErrorCode> {

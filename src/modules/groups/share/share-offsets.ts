@@ -86,6 +86,24 @@ export class ShareOffsets {
     });
   }
 
+  /** While a group's workers are down, none of them tells a new partition that retention must keep its jobs. */
+  async keepNewPartitions(groups: ShareGroups, groupId: string): Promise<void> {
+    for (const shared of groups.stateOf(groupId).topics) {
+      const topic = this.#cluster.image.topicById(shared.topicId);
+      if (topic === undefined || topic.partitions.length <= shared.firstPartitionCount) continue;
+      const all = targetsOf(topic);
+      const results = await this.#ask({ action: 'describe', groupId, targets: all });
+      const targets = all.filter(
+        ({ partition }, at) => partition >= shared.firstPartitionCount && !results[at]!.hasWorkers,
+      );
+      if (targets.length === 0 || !results.some(({ hasWorkers }) => hasWorkers)) continue;
+      await groups.whileEmpty(groupId, async () => {
+        const isStillRead = groups.stateOf(groupId).topics.some(({ topicId }) => topicId === shared.topicId);
+        if (isStillRead) await this.#ask({ action: 'keep', groupId, targets });
+      });
+    }
+  }
+
   async #ask(request: ShareOffsetsRequest): Promise<ShareResult[]> {
     const { image, routes } = this.#cluster;
     const results = new Map<ShareTarget, ShareResult>();
