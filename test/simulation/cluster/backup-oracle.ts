@@ -215,6 +215,7 @@ export class BackupOracle {
     if (point.gaps.length > 0) return;
     this.#even++;
     this.onConsistentPoint(point.number, states);
+    for (const [name, end] of this.#sourceEnds(image)) if (!ends.has(name)) ends.set(name, end);
     for (const bytes of coordinators) checkOffsets(point.number, bytes, image, ends);
   }
 
@@ -234,6 +235,16 @@ export class BackupOracle {
       if (flaw !== undefined) throw new Violation(`${who} ${flaw}`);
     }
     this.#compareKeys(who, groupId, row);
+  }
+
+  /** A partition that is still being restored has no row. Its records are those of its source. */
+  *#sourceEnds(image: Image): Generator<[name: string, end: number]> {
+    for (const [topicId, { isComplete, origin, topicId: sourceId }] of image.restoredTopics) {
+      for (const { partition } of isComplete ? [] : (image.topicById(topicId)?.partitions ?? [])) {
+        const [, end] = this.#offsets.get(`${origin.point} ${sourceId}-${partition}`) ?? [];
+        yield [`${topicId}-${partition}`, end ?? Number.POSITIVE_INFINITY];
+      }
+    }
   }
 
   /** Extents that are right one by one may still add up to a stale or deleted value. */
