@@ -130,7 +130,7 @@ test('a letter without a copy is read from its source, and those that cannot be 
   expect(groups('delete mailer.resent-dead-letters').stderr).toContain('finished jobs run twice');
 });
 
-test("doctor explains dying jobs, and reports those that a chosen retention deletes", async () => {
+test('doctor explains dying jobs, and reports those that a chosen retention deletes', async () => {
   const { cluster, client, worker, finish, flotilla, groups } = await queueWith(['bad', 'bad', 'bad', 'bad']);
   const follow = async (code: string) => {
     const { command } = (await diagnoseCluster(client)).problems.find((each) => each.code === code)!;

@@ -22,7 +22,12 @@ import {
 import { parseListenerPropertyName } from './listener-properties.ts';
 import { saslProblem } from './listener-sasl.ts';
 import { raftTlsProblem, tlsProblem } from './listener-tls.ts';
-import { controllerListenerWarnings, openListeners, rejectClearPasswords, rejectOpenController } from './open-listeners.ts';
+import {
+  controllerListenerWarnings,
+  openListeners,
+  rejectClearPasswords,
+  rejectOpenController,
+} from './open-listeners.ts';
 import type { ReferencedValues } from './references.ts';
 import { localRetentionFlaw } from './remote-storage-rules.ts';
 import { defaultReplicationFactor, REPLICATION_FACTORS, type ReplicationFactorName } from './replication-factor.ts';
