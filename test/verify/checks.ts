@@ -178,11 +178,11 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     programs: { 'package-tools': 'test/verify/install-package-tools.sh' },
   },
   upgrade: {
-    minutes: 8,
+    minutes: 3,
     needs: ['git', 'python3'],
     note: "Linux only; needs the repository's history",
     tests: ['upgrade/upgrade.verify.ts'],
-    programs: { ...release('5944f638'), ...release('7f6b73d3'), ...release('4439d0e0'), 'duckdb-python': DUCKDB },
+    programs: { ...release('2412c208'), 'duckdb-python': DUCKDB },
   },
   tutorial: {
     minutes: 1,

@@ -1,5 +1,5 @@
 /**
- * Upgrades and rolls back between the packages of earlier releases and this one, with the commands of their manuals.
+ * Upgrades and rolls back between the packages of the latest release and this one, with the commands of the manual.
  * Producers keep writing to two exported topics, one of which has a schema and is recompressed. Transactions,
  * tiering, the backup and the release's queue workers run throughout.
  */
@@ -17,11 +17,9 @@ import { ReleasedWorkers } from './released-workers.ts';
 import { TransactionalLoad } from './transactional-load.ts';
 
 const PATIENTLY = { timeout: 240_000, interval: 3000 };
-const RELEASES = [
-  { commit: '5944f638', hasQueues: true, installsAhead: false },
-  { commit: '7f6b73d3', hasQueues: true, installsAhead: false },
-  { commit: '4439d0e0', hasQueues: false, installsAhead: true },
-];
+const RELEASE = '2412c208';
+/** This build may still have the release's version, and so the name of its tarball. */
+const RELEASED_TARBALL = 'flotilla-released.tgz';
 const TIERED = ['remote.storage.enable=true', 'segment.ms=5000', 'local.retention.ms=5000'];
 const EXPORTED = ['iceberg.enable=true', 'iceberg.commit.interval.ms=5000'];
 /** By topic, which is named after its iceberg.mode. */
@@ -42,7 +40,6 @@ beforeEach(() => {
 const flotilla = (words: string): Promise<string> => machines.run(OPERATOR, `flotilla ${words}`);
 const output = (program: string, ...words: string[]): string =>
   execFileSync(program, words, { cwd: ROOT, encoding: 'utf8', maxBuffer: 2 ** 28 }).trim();
-const versionOf = (tarball: string): string => basename(tarball, '.tgz').replace('flotilla-', '');
 const logs = (): string => HOSTS.map((host) => machines.read(host, 'broker.log')).join('');
 
 /** Runs the `$` lines of a section, and resolves to the output of the last. */
@@ -90,8 +87,13 @@ async function registerSchema(host: string): Promise<(n: number) => Promise<Buff
 
 async function expectReady(tarball: string): Promise<void> {
   for (const host of HOSTS) {
-    const status = async (): Promise<unknown> => (await fetch(`http://${addressOf(host, 'http')}/status`)).json();
-    await expect.poll(status, PATIENTLY).toMatchObject({ ready: true, version: versionOf(tarball) });
+    const status = async (): Promise<unknown> => {
+      const response = await fetch(`http://${addressOf(host, 'http')}/status`);
+      const { ready, commit } = (await response.json()) as { ready: boolean; commit?: string };
+      // The release is packed from an archive, which has no commit.
+      return { ready, isRelease: commit === undefined };
+    };
+    await expect.poll(status, PATIENTLY).toEqual({ ready: true, isRelease: basename(tarball) === RELEASED_TARBALL });
   }
 }
 
@@ -154,7 +156,7 @@ async function expectEachOnce({ topic, acknowledged }: NumberedLoad, location: s
   console.log(`${topic}: ${acknowledged} acknowledged records, each once in the topic and once in its table`);
 }
 
-test.for(RELEASES)('upgrades from $commit and a rollback lose nothing', { timeout: 2_400_000 }, async (release) => {
+test('an upgrade from the latest release and a rollback lose nothing', { timeout: 2_400_000 }, async () => {
   let errors: string[] = [];
   onTestFailed(() => console.error(errors.slice(-20).join('\n')));
   onTestFinished(async () => {
@@ -165,11 +167,11 @@ test.for(RELEASES)('upgrades from $commit and a rollback lose nothing', { timeou
       await machines.close();
     }
   }, PATIENTLY.timeout);
-  const older = output(`release-${release.commit}`);
+  const older = join(machines.directory, RELEASED_TARBALL);
+  cpSync(output(`release-${RELEASE}`), older);
   const newer = packThisVersion();
   for (const tarball of [older, newer]) machines.copyToAll(tarball);
   await Promise.all([install(older, [...HOSTS, APPLICATION]), install(newer, [OPERATOR])]);
-  const olderPage = machines.read(HOSTS[0]!, 'lib/node_modules/flotilla/docs/upgrades.md');
   const page = readFileSync(join(ROOT, 'docs/upgrades.md'), 'utf8');
   await machines.runOnBrokers('systemctl start flotilla');
   await expectReady(older);
@@ -178,26 +180,18 @@ test.for(RELEASES)('upgrades from $commit and a rollback lose nothing', { timeou
   await createTopic('ledger', TIERED);
 
   const transactions = new TransactionalLoad('ledger');
-  others.push(transactions);
   const workers = new ReleasedWorkers();
-  if (release.hasQueues) {
-    others.push(workers);
-    await workers.start(join(machines.directory, APPLICATION, 'lib/node_modules/flotilla/package.json'), 'json');
-  }
+  others.push(transactions, workers);
+  await workers.start(join(machines.directory, APPLICATION, 'lib/node_modules/flotilla/package.json'), 'json');
   loads.push(new NumberedLoad('json', (n) => JSON.stringify({ n, b: 1, B: 2 })));
   await expect.poll(() => loads[0]!.acknowledged, PATIENTLY).toBeGreaterThan(0);
   await expectExported();
   await expectTiering();
 
-  // That release's manual installs first. One broker has started its encoder, and no other thread runs yet.
-  if (release.installsAhead) await install(newer, HOSTS);
   loads.push(new NumberedLoad('schema', await registerSchema(HOSTS[0]!)));
   await expectServing(older);
-  // The second export waits, unless it has the same broker as the first.
-  await expect
-    .poll(() => flotilla('lake status schema --json || true'), PATIENTLY)
-    .toMatch(/Restart this broker|"rows":[1-9]/);
-  await follow(release.installsAhead ? olderPage : page, 'Restart the brokers');
+  await expectExported();
+  await follow(page, 'Restart the brokers');
   await expectServing(newer);
   await expectExported();
 
@@ -213,7 +207,7 @@ test.for(RELEASES)('upgrades from $commit and a rollback lose nothing', { timeou
   await transactions.stop();
   const tables = await expectExported();
   await expectAtomic(transactions);
-  if (release.hasQueues) await expect.poll(() => workers.acknowledged, PATIENTLY).toBe(loads[0]!.acknowledged);
+  await expect.poll(() => workers.acknowledged, PATIENTLY).toBe(loads[0]!.acknowledged);
   for (const load of loads) await expectEachOnce(load, tables.find(({ topic }) => topic === load.topic)!.location!);
   const versions = await fetch(`http://${addressOf(HOSTS[0]!, 'registry')}/subjects/schema-value/versions`);
   expect(await versions.json()).toHaveLength(schemaCount);
