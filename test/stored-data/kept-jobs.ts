@@ -14,13 +14,22 @@ const TOPICS = { first: 'kept-first', last: 'kept-last' };
 const RUN_AT = new Date('2200-01-01');
 const DELAYED = { id: 'delayed', value: 'delayed', runAt: RUN_AT };
 
+/** Takes the queue's mark off the topic again, so that only the group's traits keep its jobs. */
+async function openUnmarked(port: number, topic: string): ReturnType<typeof openQueue> {
+  const queue = await openQueue({ brokers: [`127.0.0.1:${port}`], topic });
+  await withClient({ bootstrapServer: [{ host: '127.0.0.1', port }], timeout: 30 }, (client) =>
+    alterConfigs(client, { kind: 'topic', name: topic }, [{ name: 'retention.unfinished.ms', value: null }]),
+  );
+  return queue;
+}
+
 export function writeKeptJobs(port: number, part: keyof typeof TOPICS): Promise<void> {
   const topic = TOPICS[part];
   const brokers = [`127.0.0.1:${port}`];
   return withClient({ bootstrapServer: [{ host: '127.0.0.1', port }], timeout: 30 }, async (client) => {
     const configs = [{ name: 'delayed.delivery.max.ms', value: `${RUN_AT.getTime()}` }];
     await createTopic(client, topic, { partitions: 1, configs });
-    const queue = await openQueue({ brokers, topic });
+    const queue = await openUnmarked(port, topic);
     const worker = await startWorker({ brokers, topic, group: topic, onError() {} }, () => {
       throw new RejectJobError('No such mailbox');
     });
@@ -39,7 +48,7 @@ export function writeKeptJobs(port: number, part: keyof typeof TOPICS): Promise<
 export function readKeptJobs(port: number): Promise<unknown[]> {
   return Promise.all(
     Object.values(TOPICS).map(async (topic) => {
-      const queue = await openQueue({ brokers: [`127.0.0.1:${port}`], topic });
+      const queue = await openUnmarked(port, topic);
       return Promise.all([queue.counts(topic), queue.add(DELAYED)]).finally(queue.close);
     }),
   );
