@@ -19,6 +19,14 @@ export async function oneDiskLost(seed: number): Promise<void> {
   await time.runFor(random.between(500, 2_000));
   victim.wipe(random);
   victim.start();
+  if (seed % 2 === 1) {
+    // A broker that has just started waits for leaders anyway, so the partition must stay without one for longer.
+    await time.runFor(1_000);
+    other.crash(random, false);
+    await time.runFor(8_000);
+    if (victim.isReady) throw new Violation('The replaced broker is ready while a partition has no running copy');
+    other.start();
+  }
   await cluster.until(() => victim.isReady, STEP_MS, 'The replaced broker does not become ready');
   if (!cluster.replicaOf(victim, MOVED)?.appliedIndex)
     throw new Violation('The replaced broker is ready while a partition has only one copy');
