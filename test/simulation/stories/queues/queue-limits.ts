@@ -55,7 +55,9 @@ export async function queueNearRetention(seed: number): Promise<void> {
 
 /** Finished jobs are deleted on time, and unfinished ones only after retention.unfinished.ms. */
 export async function retentionWaitsForJobs(seed: number): Promise<void> {
-  const cluster = new StoryCluster(seed, undefined, { 'log.retention.check.interval.ms': '500' });
+  // The time that the topic grants needs none of the bytes that a broker keeps for expired jobs.
+  const properties = { 'log.retention.check.interval.ms': '500', 'group.share.retention.hold.bytes': '0' };
+  const cluster = new StoryCluster(seed, undefined, properties);
   const stage = await QueueStage.form(cluster);
   // Each job fills a segment.
   await cluster.configure(JOBS, { 'segment.bytes': '8192' });
