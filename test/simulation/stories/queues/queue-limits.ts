@@ -63,7 +63,7 @@ export async function retentionWaitsForJobs(seed: number): Promise<void> {
   await cluster.configure(JOBS, { 'segment.bytes': '8192' });
   for (let count = 0; count < 3; count++) await stage.add(1, 6_000);
   await stage.work([0], 'accept');
-  await cluster.configure(JOBS, { 'retention.ms': '1000', 'retention.unfinished.ms': '10000' });
+  await cluster.configure(JOBS, { 'retention.ms': '1000', 'retention.unfinished.ms': '20000' });
   await cluster.time.runFor(4_000);
   expectSame('The start of the log', cluster.machinesOf(JOBS)[0]!.log.startOffset, 1);
   await stage.expectNoFinding('queue-near-retention');
