@@ -4,6 +4,7 @@
  *
  * An object is written to a temporary file, flushed, and then linked or renamed, so it never appears incomplete.
  */
+
 import type { Dirent } from 'node:fs';
 import { chmod, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
@@ -25,6 +26,7 @@ import { nodeRandom } from '../node-random.ts';
 import { nodeClock, nodeTimers } from '../node-time.ts';
 import { retryWhileHeld } from './retry-while-held.ts';
 import { syncFolders } from './sync-directory.ts';
+import { syncHandle } from './sync-handle.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
 /** The directory for temporary files. */
@@ -167,7 +169,7 @@ export class FolderObjectStore implements ObjectStore {
         try {
           if (this.#sharedMode !== 0) await file.chmod(0o600 | (this.#sharedMode & 0o044)).catch(() => undefined);
           await writeFile(file, content);
-          await file.sync();
+          await syncHandle(file);
         } finally {
           await file.close();
         }

@@ -4,8 +4,10 @@
  *
  * Files are unlinked immediately and held by a descriptor, so a crash frees them too.
  */
+
 import { type FileHandle, open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { datasyncHandle } from './sync-handle.ts';
 
 const STEP_BYTES = 4 * 2 ** 20;
 const PAUSE_MS = 15;
@@ -89,7 +91,7 @@ async function shrink(handle: FileHandle, sizeBytes: number): Promise<void> {
     left = Math.max(0, left - STEP_BYTES);
     await handle.truncate(left);
     // Otherwise the next journal commit would free many steps together.
-    await handle.datasync();
+    await datasyncHandle(handle);
     await sleep(PAUSE_MS, undefined, { ref: false });
   }
 }

@@ -1,20 +1,27 @@
-import { fstatSync, statSync } from 'node:fs';
-import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
+import fs, { fstatSync, statSync } from 'node:fs';
+import { mkdtemp, open, rm } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { DirectoryLock } from './directory-lock.ts';
 
-test('the parents of a new data directory are synced', async () => {
+test("the parents of a new data directory are synced, also with the FileHandle of Yarn's Plug'n'Play", async () => {
   const root = await mkdtemp(join(tmpdir(), 'make-directory-'));
   onTestFinished(() => rm(root, { recursive: true }));
   const handle = await open(join(root, 'file'), 'w');
   await handle.close();
   const synced: number[] = [];
-  const spy = vi.spyOn(Object.getPrototypeOf(handle), 'sync').mockImplementation(async function (this: unknown) {
-    synced.push(fstatSync((this as FileHandle).fd).ino);
+  vi.spyOn(Object.getPrototypeOf(handle), 'sync').mockRejectedValue(new Error('Method not implemented.'));
+  vi.spyOn(fs, 'fsync').mockImplementation((fd, done) => {
+    synced.push(fstatSync(fd).ino);
+    done(null);
   });
-  onTestFinished(() => spy.mockRestore());
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
   await (await DirectoryLock.acquire(join(root, 'a', 'data'))).release();
   expect(synced).toEqual([join(root, 'a'), root].map((path) => statSync(path).ino));
 });

@@ -1,6 +1,7 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { syncHandle } from './sync-handle.ts';
 
 /** What Windows reports for a file system that cannot flush a directory. */
 const UNSUPPORTED = ['EPERM', 'EISDIR', 'EINVAL'];
@@ -22,7 +23,7 @@ export async function syncFolders(folder: string, top: string): Promise<void> {
     await syncDirectory(async (flags) => {
       const handle = await open(at, flags).catch(unlessGone);
       try {
-        await handle?.sync();
+        if (handle !== undefined) await syncHandle(handle);
       } finally {
         await handle?.close();
       }
