@@ -21,7 +21,6 @@ function only(projects: readonly string[]): string[] {
 
 /** Tests with real brokers often wait, so the simulation runs beside them on the CPU time that they leave. */
 async function runRest(options: readonly string[]): Promise<boolean> {
-  // Its report comes last, and is short so that the failures of the other tests stay in view.
   const simulation = spawn(process.execPath, [
     ...VITEST,
     ...only(['simulation']),
@@ -36,7 +35,8 @@ async function runRest(options: readonly string[]): Promise<boolean> {
   for (const stream of [simulation.stdout, simulation.stderr]) stream.on('data', (chunk) => report.push(chunk));
   const others = Object.keys(PROJECTS).filter((name) => ![...FIRST, 'simulation'].includes(name));
   const [[code], othersPassed] = await Promise.all([once(simulation, 'close'), vitest([...only(others), ...options])]);
-  process.stdout.write(Buffer.concat(report));
+  // The output of a failed run ends with its failures.
+  if (code !== 0 || othersPassed) process.stdout.write(Buffer.concat(report));
   return code === 0 && othersPassed;
 }
 
