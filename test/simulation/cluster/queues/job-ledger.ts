@@ -94,7 +94,13 @@ export class JobLedger {
         return `has attempt ${deliveries} only ${next.atMs - last.atMs} ms after the one before`;
     }
     if (outcome === 'leased') return this.#checkTime(offset) ?? this.#checkKey(offset, last === undefined);
-    if (outcome === 'returned') return undefined;
+    if (outcome === 'returned') {
+      // A group that starts again inherits its leases, even within a term. One that then expires costs no attempt.
+      const hasExpired = last!.details.delayMs >= 0 && next.atMs - last!.atMs >= last!.details.delayMs;
+      if (hasExpired)
+        this.#locks.delete(`${offset} ${deliveries + 1} ${next.term} ${this.#retriedAt.get(offset) ?? 0}`);
+      return undefined;
+    }
     if (outcome === 'accepted' || outcome === 'rejected') {
       const isAskedFor = this.#sent.has(`${offset} ${outcome === 'accepted' ? 'accept' : 'reject'}`);
       return isAskedFor ? undefined : `is ${outcome}, but not by a member`;
