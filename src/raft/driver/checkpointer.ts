@@ -120,8 +120,11 @@ export class Checkpointer {
   #made(replica: GroupReplica, checkpoint: StateCheckpoint, isAgain: boolean): void {
     const isNewer = checkpoint.index > replica.checkpointIndex;
     const isReplacing = isAgain && checkpoint.index === replica.checkpointIndex;
-    if (!replica.removed && (isNewer || isReplacing)) this.#write(replica, checkpoint);
+    const isUsed = !replica.removed && (isNewer || isReplacing);
+    if (isUsed) this.#write(replica, checkpoint);
     this.#settled(replica);
+    // An entry that was applied meanwhile may have dropped files, and may be the last one for long.
+    if (isUsed) this.considerSize(replica);
   }
 
   #settled(replica: GroupReplica): void {
