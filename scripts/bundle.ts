@@ -3,7 +3,7 @@
  * CPU. The format is CommonJS, because only that can be precompiled (precompile.ts).
  */
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { type BuildOptions, build } from 'esbuild';
 import { build as buildSite, normalizePath, type Rolldown } from 'vite';
@@ -107,7 +107,6 @@ interface Bundle {
 const BUNDLES: Readonly<Record<string, Bundle>> = {
   'flotilla.cjs': { source: 'src/bin/flotilla.ts', kind: COMMAND },
   'flotilla-broker.cjs': { source: 'src/bin/flotilla-broker.ts', kind: COMMAND },
-  'flotilla-broker.js': { source: 'src/bin/flotilla-broker.ts', kind: ES_MODULE },
   'main.cjs': { source: 'src/bin/main.ts' },
   'encoder-thread.cjs': { source: 'src/server/node/encoder-thread.ts' },
   'recompression-thread.cjs': { source: 'src/server/node/recompression-thread.ts' },
@@ -139,16 +138,10 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   'testing-libraries.cjs': { source: 'src/testing/thread/testing-libraries.ts', kind: SHORT_NAMES },
 };
 
-/** Released paths of programs, which scripts and service files may name. */
-const FORWARDERS: Readonly<Record<string, string>> = {
-  'dist/src/main.js': "import './main.cjs';",
-  'dist/src/bin/main.js': "import '../main.cjs';",
-  'dist/src/bin/flotilla.js': "import '../flotilla.cjs';",
-  'dist/src/bin/flotilla-broker.js': "import '../flotilla-broker.js';",
-  'dist/scripts/cluster.js':
-    "import { createRequire } from 'node:module';\ncreateRequire(import.meta.url)('../src/local.cjs').runClusterSh();",
-  'dist/scripts/demo/demo.js': "import '../../src/local-demo.js';",
-};
+/** What cluster.sh runs. */
+const CLUSTER_SH = `import { createRequire } from 'node:module';
+createRequire(import.meta.url)('../src/local.cjs').runClusterSh();
+`;
 
 const inputs = new Map<string, readonly string[]>();
 for (const [name, { source, kind, types }] of Object.entries(BUNDLES)) {
@@ -160,10 +153,8 @@ for (const [name, { source, kind, types }] of Object.entries(BUNDLES)) {
   if (kind?.banner === COMMAND.banner) chmodSync(outfile, 0o755);
   if (types !== undefined) copyFileSync(join(root, types), outfile.replace(/\.cjs$/, '.d.cts'));
 }
-for (const [path, code] of Object.entries(FORWARDERS)) {
-  mkdirSync(dirname(join(root, path)), { recursive: true });
-  writeFileSync(join(root, path), `${code}\n`);
-}
+mkdirSync(join(root, 'dist/scripts'), { recursive: true });
+writeFileSync(join(root, 'dist/scripts/cluster.js'), CLUSTER_SH);
 writeFileSync(builtProgram('licenses.md'), bundledLicenses(bundledLibraries(root, inputs)));
 
 // Tests set NODE_ENV=test, with which Vite builds larger pages.

@@ -232,14 +232,6 @@ describe('the installed commands', () => {
     expect(JSON.parse(stdout)).toMatchObject([{ id: 1, alive: true }]);
   });
 
-  it.each(['flotilla-broker.js', 'main.js', 'bin/main.js', 'bin/flotilla-broker.js', 'bin/flotilla.js'])(
-    'still run as dist/src/%s',
-    async (file) => {
-      const { stdout } = await run(process.execPath, [join(installed, 'dist/src', file), '--version']);
-      expect(stdout).toBe(`${manifest.version}\n`);
-    },
-  );
-
   it.skipIf(buildCommit(ROOT) === '')(
     'carry a commit, by which an upgrade tells builds of one version apart',
     async () => {
@@ -514,18 +506,9 @@ describe('the packed package', () => {
     expect((await checked.catch((error: { stdout: string }) => error)).stdout).toBe('');
   });
 
-  it('keeps every file importable by its path, and by the short forms that require() knows', () => {
+  it('exports its manifest, and none of the files under dist', () => {
     const { resolve } = createRequire(join(project, 'app.cjs'));
-    const files = ownFiles().filter((file) => !file.endsWith('.bytecode'));
-    expect(files).toContain('dist/scripts/cluster.js');
-    for (const file of files) {
-      const forms = [
-        file,
-        file.replace(/^((?:dist|monitoring)\/.*|package)\.(js|json)$/, '$1'),
-        ...(file.endsWith('/index.js') ? [dirname(file)] : []),
-      ];
-      // An absolute path is resolved as if there were no `exports`.
-      for (const form of forms) expect(resolve(`flotilla/${form}`)).toBe(resolve(join(installed, form)));
-    }
+    expect(resolve('flotilla/package.json')).toBe(resolve(join(installed, 'package.json')));
+    expect(() => resolve('flotilla/dist/src/queue.cjs')).toThrow('is not defined by "exports"');
   });
 });

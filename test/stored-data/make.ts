@@ -59,7 +59,7 @@ const cluster = new ProcessCluster({
   nodes: 1,
   root: build,
   program: {
-    command: [process.execPath, builtFile('flotilla-broker.js', build)],
+    command: [process.execPath, builtFile('flotilla-broker.cjs', build)],
     env: { ...process.env, UV_THREADPOOL_SIZE: '8' },
   },
   properties: (id) => ({

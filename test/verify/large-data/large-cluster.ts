@@ -9,7 +9,7 @@ export const GIGABYTE = 1e9;
 export const POLL_MS = 200;
 
 export function programIn(root?: string): Program {
-  return asInProduction([process.execPath, builtFile('flotilla-broker.js', root)]);
+  return asInProduction([process.execPath, builtFile('flotilla-broker.cjs', root)]);
 }
 
 /** It is not started yet, and is removed after the test. */
