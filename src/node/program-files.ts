@@ -20,8 +20,6 @@ const NATIVE_PACKAGES = ['@node-rs/crc32', '@toondepauw/node-zstd'];
 const inherited = (workerData as { programFiles?: ProgramFiles } | null)?.programFiles;
 
 export const programFiles: ProgramFiles = inherited ?? { bundles: {}, addons: {} };
-/** In a worker thread. Brokers of version 0.2.0 start whichever file is installed at that moment. */
-export const isStartedByOwnBuild: boolean = inherited !== undefined;
 
 /** Does nothing in a program that runs from source. */
 export function holdProgramFiles(bundles: readonly string[]): void {

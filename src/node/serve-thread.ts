@@ -6,7 +6,6 @@ import { messageOf } from '../std/message-of.ts';
 import type { ThreadMessage } from '../std/thread.ts';
 import type { ThreadAnswer } from './node-thread.ts';
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
-import { isStartedByOwnBuild } from './program-files.ts';
 import { ownThreadPath } from './thread-cpu.ts';
 
 /** Lower priority than the threads that serve clients. Against a busy one, this gets a tenth of a core. */
@@ -24,8 +23,7 @@ export function serveThread(
   const port = parentPort;
   assert(port !== null, 'This program must run in a worker thread');
   if (givesWay) giveWay();
-  // Version 0.2.0 would take this for a failure.
-  if (isStartedByOwnBuild) port.postMessage({ kind: 'started', threadPath: ownThreadPath() } satisfies ThreadAnswer);
+  port.postMessage({ kind: 'started', threadPath: ownThreadPath() } satisfies ThreadAnswer);
   port.on('message', async (message: PackedMessage) => {
     try {
       const packed = await pack(await answer(unpack(message)), true);

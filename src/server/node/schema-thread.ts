@@ -1,7 +1,4 @@
-/**
- * The program of the thread that parses schemas. Running brokers of version 0.2.0 may start this file during an
- * upgrade, so it must keep serving their calls (test/package-replaced.test.ts).
- */
+/** The program of the thread that parses schemas. */
 import { answerSchemaCall } from '../../modules/schema-registry/thread/answer-schema-call.ts';
 import { serveThread } from '../../node/serve-thread.ts';
 
