@@ -21,7 +21,6 @@ export const BACKUP = {
     ...READS,
     name: 'verify',
     isLong: true,
-    hasOlderClients: true,
     options: { number: optional(integer), next: optional(integer) },
     result: as<VerifiedPoint>(),
   }),

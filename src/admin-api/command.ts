@@ -17,8 +17,6 @@ export interface AdminCommand<Shape extends OptionShape = OptionShape, Result = 
   readonly needs: 'describe' | 'alter' | 'readTopic' | 'alterTopic';
   /** It may outlast a request. The broker then responds with `{ isDone: false }`, and the client retries. */
   readonly isLong?: boolean;
-  /** Released clients do not retry it, so only those that send `asksAgain` are told to. The same holds for a topic's commands. */
-  readonly hasOlderClients?: boolean;
   readonly options: Shape;
   /** Only its type matters: write `as<Result>()`. */
   readonly result: Result;

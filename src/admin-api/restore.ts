@@ -17,16 +17,12 @@ const POINT = {
 };
 /** `takesOver`: the cluster that wrote the backup is gone for good. */
 const CLUSTER = { ...POINT, from: text, takesOver: flag };
-/**
- * By default the topic keeps its name, and comes from this cluster's own backup. A client without
- * `reportsRetentionPause` learns of the pause in `configsLeftOut`.
- */
+/** By default the topic keeps its name, and comes from this cluster's own backup. */
 const TOPIC = {
   ...POINT,
   topic: text,
   as: optional(text),
   from: optional(text),
-  reportsRetentionPause: flag,
   omitsGroups: flag,
   skipSchemas: flag,
 };

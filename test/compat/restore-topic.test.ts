@@ -119,8 +119,7 @@ test('a topic is restored beside the others, byte for byte, and groups resume fr
   expect(image().topics.has('orders')).toBe(false);
   const started = await Promise.all([startRestore('orders', 'orders'), startRestore('payments', 'payments-copy')]);
   expect(started.map(({ topic }) => topic)).toEqual(['orders', 'payments-copy']);
-  const note = { name: 'confirmation', reason: expect.stringMatching(/topics confirm-retention payments-copy$/) };
-  expect(started[1]).toMatchObject({ configsLeftOut: [note] });
+  expect(started[1]).toMatchObject({ isRetentionPaused: true, configsLeftOut: [] });
   expect(started[0]).toMatchObject({ groups: { copied: 1, running: [], problems: [] } });
   expect(await flotilla('restore', '--topic', 'orders')).toMatchObject({ isRepeat: true });
   expect((await stored('orders')).map(({ checksum }) => checksum)).toEqual(before.map(({ checksum }) => checksum));

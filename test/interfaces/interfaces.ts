@@ -21,12 +21,6 @@ import { commandsOf, wordsOf } from './command-line.ts';
 import { JsonKeys } from './json-keys.ts';
 import { matchesIn, valuesOfField } from './source-files.ts';
 
-const TOOLS = {
-  simulate: 'test/simulation/run.ts',
-  canaries: 'test/canaries/run.ts',
-  chaos: 'test/chaos/chaos.ts',
-  bench: 'scripts/bench/bench.ts',
-};
 const ADMIN_APIS: Record<string, Record<string, AdminCommand>> = {
   backup: BACKUP,
   restore: RESTORE,
@@ -101,9 +95,6 @@ export async function listInterfaces(): Promise<Interfaces> {
     lists[`JSON of ${PEER_SERVICES}`] = [...services].flatMap(([name, keys]) =>
       leavesOf(keys).map((key) => `${name} ${key}`),
     );
-    for (const [name, file] of Object.entries(TOOLS)) {
-      lists[`npm run ${name} --`] = matchesIn([file], /'(--[a-z-]+)(?: <[^>]+>)?'/g);
-    }
     return lists;
   } finally {
     json.close();

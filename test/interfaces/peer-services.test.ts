@@ -14,7 +14,6 @@ import { MEMBERSHIP } from '../../src/broker/cluster/membership/broker-registrar
 import { DESCRIBE, RELAY } from '../../src/broker/cluster/membership/broker-routes.ts';
 import { DEPART, RESIGN } from '../../src/broker/cluster/membership/departures.ts';
 import { PREFER } from '../../src/broker/cluster/placement/preferred-leaders.ts';
-import { WALL_CLOCK } from '../../src/broker/cluster/time/cluster-clock.ts';
 import { CLIENT_STARTS } from '../../src/broker/gateway/client-starts.ts';
 import { COMPACTED } from '../../src/broker/partition/compaction/log-cleaner.ts';
 import { CROWDED } from '../../src/broker/partition/producers/producer-budget.ts';
@@ -111,7 +110,6 @@ golden(
   [{ isMet: true }, '{"isMet":true}'],
 );
 golden(MEMBERSHIP, EMPTY, [{ membership, brokers: [2] }, `{"membership":${MEMBERS},"brokers":[2]}`]);
-golden(WALL_CLOCK, EMPTY, [{ wallMs: 5 }, '{"wallMs":5}']);
 golden(REACH, [{ brokers: [brokerId] }, '{"brokers":[2]}'], [{ brokers: [] }, '{"brokers":[]}']);
 golden(QUORUM, EMPTY, [
   { report: { leader: brokerId, term, commitIndex: 9, voters: [], observers: [] } },

@@ -67,10 +67,10 @@ test('every export of the package that has types is covered', () => {
   expect(() => usesOf('export type A = 1;\nexport { B } from "b";')).toThrow('No use covers "export { B }');
 });
 
-describe('a change of the types of 0.4.0', () => {
+describe('a change of the released types', () => {
   type Edit = readonly [what: string, name: string, from: string, to: string];
   const BREAKING: readonly Edit[] = [
-    ['a required field of Job', 'queue', 'interface Job {', 'interface Job { id: string;'],
+    ['a required field of Job', 'queue', 'interface Job {', 'interface Job { extra: string;'],
     ['a required method of Worker', 'queue', 'pause(): void;', 'pause(): void; drain(): void;'],
     ['a required option', 'queue', 'concurrency?:', 'concurrency:'],
     ['a removed field', 'queue', 'readonly attempt: number;', ''],
@@ -88,20 +88,20 @@ describe('a change of the types of 0.4.0', () => {
     ['another default of a type argument', 'testing', 'StoredRecord<V = string', 'StoredRecord<V = Buffer'],
   ];
   const HARMLESS: readonly Edit[] = [
-    ['an optional field', 'queue', 'interface Job {', 'interface Job { id?: string;'],
+    ['an optional field', 'queue', 'interface Job {', 'interface Job { extra?: string;'],
     ['an optional parameter', 'queue', 'pause(): void;', 'pause(reason?: string): void;'],
     [
       'a subtype',
       'queue',
       'export type Handler',
-      'export interface Step extends Job { id: string }\nexport type Handler',
+      'export interface Step extends Job { extra: string }\nexport type Handler',
     ],
   ];
   const broken = new Map<string, string[]>();
   beforeAll(() => {
     const edits = [...BREAKING, ...HARMLESS];
     const changes = edits.map(([, name, from, to]) => {
-      const released = releasedTypes('0.4.0', name);
+      const released = releasedTypes(manifest.version, name);
       expect(released).toContain(from);
       return { released, now: released.replace(from, to) };
     });

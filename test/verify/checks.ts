@@ -202,8 +202,8 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   queue: {
     minutes: 5,
     needs: ['cc', 'java', 'mvn', 'python3'],
-    tests: ['queue.verify.ts', 'queue-versions.verify.ts'],
-    programs: release('7f6b73d3'),
+    tests: ['queue.verify.ts'],
+    programs: {},
     clients: { 'kafka-class': 'test/verify/security/install.sh' },
   },
   runtimes: {
@@ -309,7 +309,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     needs: ['git'],
     note: "needs 20 GB of disk and the repository's history",
     tests: ['wide-replay', 'copies', 'many-keys', 'many-aborts'].map((name) => `large-data/${name}.verify.ts`),
-    programs: release('5944f638'),
+    programs: release('2412c208'),
   },
   'lake-alerts': {
     minutes: 20,

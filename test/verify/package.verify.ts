@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { ROOT } from '../support/build.ts';
 import { ScriptCluster } from '../support/script-cluster.ts';
 
-const LAST_RELEASE = '5944f638';
+const LAST_RELEASE = '2412c208';
 const TOOLS = execFileSync('package-tools', { encoding: 'utf8' }).trim();
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-package-'));
 const clone = join(folder, 'flotilla.git');

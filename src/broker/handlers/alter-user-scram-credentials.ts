@@ -16,7 +16,6 @@ import type { Outcome } from '../cluster/controller/change-outcomes.ts';
 import { notAllowed, refuse } from '../cluster/controller/change-outcomes.ts';
 import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
-import { isOwnTool } from '../network/known-clients.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
 
@@ -40,7 +39,7 @@ export function alterUserScramCredentialsHandler({ cluster, audit }: HandlerServ
         ? securityLevelRefusal(cluster.image)
         : notAllowed(CLUSTER.alter);
       if (refusal !== undefined) return answer(() => refusal);
-      const refusals = refusalsOf(request, context.clientId);
+      const refusals = refusalsOf(request);
       const changes = changesOf(request, refusals);
       const changed = await cluster.change<'alterScramCredentials'>(
         { kind: 'alterScramCredentials', ...changes },
@@ -61,15 +60,11 @@ export function alterUserScramCredentialsHandler({ cluster, audit }: HandlerServ
 }
 
 /** Errors by user, from checks that the controller cannot make without the salted password. */
-function refusalsOf(
-  { deletions, upsertions }: AlterUserScramCredentialsRequest,
-  clientId: string | null,
-): ReadonlyMap<string, Outcome> {
+function refusalsOf({ deletions, upsertions }: AlterUserScramCredentialsRequest): ReadonlyMap<string, Outcome> {
   const refusals = new Map<string, Outcome>();
   const no = (errorCode: ErrorCode, message: string) => refuse(errorCode, message);
   for (const [name, times] of countBy([...deletions, ...upsertions], ({ name }) => name)) {
-    // Older command lines change both mechanisms at once. The controller still rejects one that is named twice.
-    if (times === 1 || isOwnTool(clientId)) continue;
+    if (times === 1) continue;
     refusals.set(
       name,
       no(

@@ -67,9 +67,7 @@ function commandHandler(
       }
       const json = Buffer.from(request.options).toString();
       const run = (): Promise<CommandAnswer> => served.run(json, topic);
-      const { isLong, hasOlderClients = isAboutTopic } = served.command;
-      const isPolled = isLong === true && (!hasOlderClients || json.includes('asksAgain'));
-      const answer = await (isPolled ? longCommands.answer(`${name} ${topic} ${json}`, run) : run());
+      const answer = await (served.command.isLong ? longCommands.answer(`${name} ${topic} ${json}`, run) : run());
       if (answer.kind === 'refused') return respond(ErrorCode.INVALID_REQUEST, answer.message);
       if (right.operation === OPERATION.alter) {
         const subject = isAboutTopic ? { topic } : { options: shortened(json) };

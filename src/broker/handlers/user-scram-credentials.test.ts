@@ -16,12 +16,9 @@ beforeEach(() => {
   broker = new FakeBroker();
   broker.featureLevel = 6;
 });
-const errorsOf = async (request: object, clientId = 'application') => {
+const errorsOf = async (request: object) => {
   const handler = alterUserScramCredentialsHandler(broker.services);
-  const { results } = (await handler.handle(
-    { deletions: [], upsertions: [], ...request },
-    { ...broker.context(0), clientId },
-  )) as {
+  const { results } = (await handler.handle({ deletions: [], upsertions: [], ...request }, broker.context(0))) as {
     results: { user: string; errorCode: number }[];
   };
   return results.map(({ user, errorCode }) => [user, errorCode]);
@@ -69,15 +66,6 @@ describe('users', () => {
     const deletions = [{ name: 'bob', mechanism: 1 }];
     expect(await errorsOf({ deletions, upsertions: [{ ...sha512, name: 'bob' }] })).toEqual([['bob', 92]]);
     expect(describeUsers(null)).toMatchObject({ results: [{ user: 'bob', credentialInfos: [{ mechanism: 1 }] }] });
-  });
-
-  test('have both mechanisms changed or deleted in one request by an older command line', async () => {
-    const both = [upsertion, { ...upsertion, mechanism: 2, saltedPassword: new Uint8Array(64) }];
-    expect(await errorsOf({ upsertions: both }, 'flotilla')).toEqual([['alice', 0]]);
-    expect(broker.security.credentials.size).toBe(2);
-    expect(await errorsOf({ upsertions: [upsertion, upsertion] }, 'flotilla')).toEqual([['alice', 92]]);
-    expect(await errorsOf({ deletions: both }, 'flotilla')).toEqual([['alice', 0]]);
-    expect(broker.security.credentials.size).toBe(0);
   });
 
   test('get errors when described by an unknown or duplicate name', () => {

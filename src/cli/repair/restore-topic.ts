@@ -13,7 +13,6 @@ import { print, printable, progress, seconds, style } from '../terminal.ts';
 import { untilRestored } from './await-restore.ts';
 import { copyGroups, readGroups } from './copy-groups.ts';
 import { printHoles } from './print-holes.ts';
-import { refuseOtherPoint } from './refuse-other-point.ts';
 import { restoreRisks } from './restore-risks.ts';
 import { retentionNote } from './retention-note.ts';
 
@@ -48,7 +47,6 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
     replicationFactor,
     skipDamaged,
     assumeCommitted,
-    reportsRetentionPause: true,
     skipSchemas: options.skipSchemas,
     omitsGroups: options.groups === false,
   };
@@ -59,7 +57,6 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
     ? await startStrictly(client, request, dryRun)
     : await runCommand(client, dryRun ? RESTORE.checkTopic : RESTORE.startTopic, request);
   progress('');
-  refuseOtherPoint(options.point, found.point);
   if (!json) say(found, topic);
   if (!json) sayRisks(found, dryRun);
   if (!json && (found.isRetentionPaused || !found.isRepeat))
@@ -78,7 +75,6 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   print(`Restored ${found.topic} in ${seconds(tookMs)}`);
 }
 
-/** The client decides, because an older broker would ignore an option that it does not know. */
 async function startStrictly(
   client: KafkaClient,
   request: TopicRestoreRequest,

@@ -11,7 +11,6 @@ import { pointInTimeOrUtcDate, wholeNumber } from '../option-values.ts';
 import { print, printable, progress, seconds, style } from '../terminal.ts';
 import { untilRestored } from './await-restore.ts';
 import { printHoles } from './print-holes.ts';
-import { refuseOtherPoint } from './refuse-other-point.ts';
 import { restoreTopic } from './restore-topic.ts';
 import { retentionNote } from './retention-note.ts';
 
@@ -114,7 +113,6 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
   if (!json) progress('Checking the backup');
   const found = await runCommand(client, dryRun ? RESTORE.check : RESTORE.start, request);
   progress('');
-  refuseOtherPoint(options.point, found.point);
   if (!json) say(found);
   if (!json && (found.isRetentionPaused || !found.isRepeat))
     print(style('yellow', retentionNote(found.isRetentionPaused)));

@@ -20,10 +20,8 @@ export async function runCommand<Shape extends OptionShape, Result extends objec
   ...[target]: Target<At>
 ): Promise<Result> {
   const topic = typeof target === 'string' ? target : null;
-  const sent =
-    command.isLong && (command.hasOlderClients ?? topic !== null) ? { ...options, asksAgain: true } : options;
   for (;;) {
-    const response = await send(client, command.at, target, commandRequest(command, sent, topic));
+    const response = await send(client, command.at, target, commandRequest(command, options, topic));
     const result = commandResult(command, response, topic);
     if (!command.isLong || !('isDone' in result) || result.isDone !== false) return result;
   }

@@ -26,7 +26,6 @@ import {
   isInternalTopic,
   TRANSACTION_STATE_TOPIC,
 } from '../../kafka-protocol/internal-topics.ts';
-import { flotillaCommand } from '../../std/command-text.ts';
 import type { Random } from '../../std/environment.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { messageOf } from '../../std/message-of.ts';
@@ -131,10 +130,6 @@ export class TopicRestore {
       await diskBytes({ ...found, point }, { replicationFactor, staysInBucket }),
     );
     const isRetentionPaused = canPauseRetention(image);
-    const configsLeftOut = [
-      ...leftOut,
-      ...(isRetentionPaused && request.reportsRetentionPause !== true ? [pauseNote(name)] : []),
-    ];
     const decisionsId = captured.topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
     const consistent = await consistentPointBefore(whole, { topicId: topic.topicId, decisionsId });
     const description: FoundTopic = {
@@ -150,7 +145,7 @@ export class TopicRestore {
       mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && !isConsistent(point)),
       consistentPoint: consistent && { point: consistent.number, startedMs: consistent.startedMs },
       bytes,
-      configsLeftOut,
+      configsLeftOut: leftOut,
       configsAdded,
       isRetentionPaused,
       holes: describeHoles([...lostSchemas, ...holes], captured),
@@ -371,15 +366,6 @@ export class TopicRestore {
       validateOnly: true,
     };
   }
-}
-
-/** The command of 0.3.0 does not know the pause, but prints this as "Config NAME is not set: REASON". */
-function pauseNote(topic: string): { name: string; reason: string } {
-  const confirm = flotillaCommand('topics', 'confirm-retention', { operand: topic });
-  return {
-    name: 'confirmation',
-    reason: `retention and compaction wait for it, and disk usage grows until then. Check the topic's configs, and then run with version 0.4.0 or later: ${confirm}`,
-  };
 }
 
 function withRowsOf(point: Point, { rows, objects }: Point): Point {

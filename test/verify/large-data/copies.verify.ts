@@ -91,7 +91,7 @@ test.each([
   const cluster = await largeCluster(3);
   const root = join(cluster.directory, 'released');
   mkdirSync(root, { recursive: true });
-  const tarball = execFileSync('release-5944f638', { encoding: 'utf8' }).trim();
+  const tarball = execFileSync('release-2412c208', { encoding: 'utf8' }).trim();
   execFileSync('npm', ['install', '--prefix', root, '--loglevel=error', tarball]);
   const released = programIn(join(root, 'node_modules/flotilla'));
   const spawn = (id: number): unknown => cluster.spawn(id, {}, releasedIds.includes(id) ? released : undefined);

@@ -1,7 +1,6 @@
 /**
  * Warns about clock skew and, on the controller, commits the agreed time. The committed time is a lower bound in case
- * all clocks restart too early, and older brokers use it for retention. It never moves back, so it follows a jump of
- * all clocks only after ten minutes.
+ * all clocks restart too early. It never moves back, so it follows a jump of all clocks only after ten minutes.
  */
 
 import type { RaftGroups } from '../../../raft/raft-group.ts';
@@ -9,18 +8,10 @@ import { BackgroundTask } from '../../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../../std/brands.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
-import { definePeerService, emptyJson, json } from '../../calls/peer-service.ts';
 import type { ChangeClient } from '../controller/change-client.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
 import type { ClusterTime } from './cluster-time.ts';
-
-/** Only older controllers call this. */
-export const WALL_CLOCK = definePeerService({
-  name: 'metadata.wallClock',
-  request: emptyJson,
-  response: json<{ wallMs: number }>(),
-});
 
 const INTERVAL_MS = 10_000;
 const COMMIT_TIMEOUT_MS = 5_000;
@@ -53,14 +44,13 @@ export class ClusterClock {
 
   constructor(options: ClusterClockOptions) {
     this.#options = options;
-    const { raft, stateMachine, clock, timers } = options;
+    const { stateMachine, timers } = options;
     this.task = new BackgroundTask({
       timers,
       intervalMs: INTERVAL_MS,
       run: () => this.#run(),
       fail: (error) => options.fail(error),
     });
-    WALL_CLOCK.serve(raft, () => ({ wallMs: clock.wallMs() }));
     stateMachine.onImageChanged(() => this.#observe());
   }
 
