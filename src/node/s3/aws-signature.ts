@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { HttpClientRequest } from '../../std/http-client.ts';
 import { nodeClock } from '../node-time.ts';
 import type { CredentialsSource } from './credentials.ts';
-import { encodePath, encodeQuery, signRequest } from './sign-request.ts';
+import { encodeQuery, signRequest } from './sign-request.ts';
 
 export interface AwsService {
   readonly credentials: CredentialsSource;
@@ -22,8 +22,7 @@ export async function signForAws(
   const signed = signRequest(
     {
       method: request.method,
-      // Every service except S3 signs a double-encoded path.
-      path: encodePath(url.pathname),
+      path: url.pathname,
       query: encodeQuery(Object.fromEntries(url.searchParams)),
       headers: { ...Object.fromEntries(headers), host: url.host },
       payloadHash: createHash('sha256')

@@ -1,14 +1,14 @@
 /** AWS Signature Version 4. */
-import { createHash, createHmac } from 'node:crypto';
+import aws4 from 'aws4';
 import type { Credentials } from './credentials.ts';
 
 export interface SignableRequest {
   readonly method: string;
-  /** Encoded by {@link encodePath}. */
+  /** As it is sent. */
   readonly path: string;
   /** From {@link encodeQuery}. */
   readonly query: string;
-  /** Lowercase names, including `host`. All are signed, so a proxy cannot silently drop one. */
+  /** Lowercase names, including `host`. They are signed, so a proxy cannot silently drop one. */
   readonly headers: Readonly<Record<string, string>>;
   /** SHA-256 of the body in hex, or UNSIGNED-PAYLOAD. */
   readonly payloadHash: string;
@@ -25,33 +25,19 @@ export function signRequest(
   credentials: Credentials,
   { region, service, timeMs }: SigningScope,
 ): Record<string, string> {
+  const { method, path, query, payloadHash } = request;
   const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
-  const day = time.slice(0, 8);
-  const headers: Record<string, string> = {
-    ...request.headers,
-    'x-amz-date': time,
-    'x-amz-content-sha256': request.payloadHash,
+  const headers = { ...request.headers, 'x-amz-date': time, 'x-amz-content-sha256': payloadHash };
+  const unsigned = {
+    method,
+    path: `${path}?${query}`,
+    headers,
+    region,
+    service,
+    extraHeadersToInclude: { range: true },
   };
-  if (credentials.sessionToken !== undefined) headers['x-amz-security-token'] = credentials.sessionToken;
-  const names = Object.keys(headers).sort();
-  const signedNames = names.join(';');
-  const canonical = [
-    request.method,
-    request.path,
-    request.query,
-    ...names.map((name) => `${name}:${headers[name]!.trim().replace(/ +/g, ' ')}`),
-    '',
-    signedNames,
-    request.payloadHash,
-  ].join('\n');
-  const scope = `${day}/${region}/${service}/aws4_request`;
-  const digest = createHash('sha256').update(canonical).digest('hex');
-  let key: string | Buffer = `AWS4${credentials.secretAccessKey}`;
-  for (const part of [day, region, service, 'aws4_request']) key = createHmac('sha256', key).update(part).digest();
-  const signature = createHmac('sha256', key).update(`AWS4-HMAC-SHA256\n${time}\n${scope}\n${digest}`).digest('hex');
-  const credential = `${credentials.accessKeyId}/${scope}`;
-  headers.authorization = `AWS4-HMAC-SHA256 Credential=${credential}, SignedHeaders=${signedNames}, Signature=${signature}`;
-  return headers;
+  const signed = aws4.sign(unsigned, credentials);
+  return Object.fromEntries(Object.entries(signed.headers!).map(([name, value]) => [name.toLowerCase(), `${value}`]));
 }
 
 /** Encodes a key, keeping its slashes. */
