@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { ObjectStoreErrorKind } from '../../std/object-store.ts';
 import type { HttpAnswer } from '../http/http-exchange.ts';
-import { textOf } from '../s3/xml.ts';
+import { parseXml, textOf } from '../s3/xml.ts';
 
 const TRANSIENT_STATUSES = [408, 409, 429, 500, 502, 503, 504, 507];
 const CORRUPTED_IN_TRANSIT = /Md5Mismatch|doesn't match calculated/;
@@ -18,8 +18,9 @@ export class StatusError extends Error {
 
   constructor({ status, headers, body }: HttpAnswer) {
     const text = Buffer.from(body.subarray(0, 65_536)).toString();
-    const code = String(headers['x-ms-error-code'] ?? textOf(text, 'Code') ?? '');
-    const message = textOf(text, 'Message') ?? /"message":\s*"((?:[^"\\]|\\.)*)"/.exec(text)?.[1] ?? text;
+    const xml = parseXml(text);
+    const code = String(headers['x-ms-error-code'] ?? textOf(xml, 'Code') ?? '');
+    const message = textOf(xml, 'Message') ?? /"message":\s*"((?:[^"\\]|\\.)*)"/.exec(text)?.[1] ?? text;
     super(`${status} ${code} ${message.replace(/\sRequestId:.*/s, '')}`.replace(/\s+/g, ' ').trim());
     this.status = status;
     this.code = code;

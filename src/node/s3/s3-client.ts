@@ -14,7 +14,7 @@ import type { EncryptionHeaders } from './encryption-headers.ts';
 import { RangeConnection } from './range-connection.ts';
 import { encodePath, encodeQuery, signRequest } from './sign-request.ts';
 import type { UploadBody } from './upload-body.ts';
-import { textOf } from './xml.ts';
+import { parseXml, textOf } from './xml.ts';
 
 export interface S3Settings extends BucketLocation {
   readonly credentials: CredentialsSource;
@@ -272,8 +272,9 @@ export class S3Client {
 /** S3 sends status 200 before it has completed a multipart upload, so only the body has the outcome. */
 function outcomeOfPost({ query }: S3Request, answer: HttpAnswer): HttpAnswer | Problem {
   const text = Buffer.from(answer.body).toString();
-  if (textOf(text, 'Error') !== undefined) {
-    return { ...answer, status: STATUS_OF_CODE[textOf(text, 'Code') ?? ''] ?? 500 };
+  const xml = parseXml(text);
+  if (textOf(xml, 'Error') !== undefined) {
+    return { ...answer, status: STATUS_OF_CODE[textOf(xml, 'Code') ?? ''] ?? 500 };
   }
   if (query?.uploadId === undefined || COMPLETED.test(text)) return answer;
   return { status: 0, code: '', message: 'the response ended without the result of the upload' };
@@ -300,11 +301,12 @@ function isForeign({ method, expects = [] }: S3Request, { status, code }: Proble
 
 function readProblem(answer: HttpAnswer): Problem {
   const text = textIn(answer);
-  const code = textOf(text, 'Code') ?? '';
-  const region = answer.headers['x-amz-bucket-region'] ?? textOf(text, 'Region');
+  const xml = parseXml(text);
+  const code = textOf(xml, 'Code') ?? '';
+  const region = answer.headers['x-amz-bucket-region'] ?? textOf(xml, 'Region');
   const isElsewhere = answer.status === 301 || answer.status === 307 || code === 'AuthorizationHeaderMalformed';
   const hint = isElsewhere && region !== undefined ? `The bucket is in another region: set s3.region=${region}` : '';
-  const message = hint || (textOf(text, 'Message') ?? text).replace(/\s+/g, ' ').trim().slice(0, TEXT_MAX);
+  const message = hint || (textOf(xml, 'Message') ?? text).replace(/\s+/g, ' ').trim().slice(0, TEXT_MAX);
   return { status: answer.status, code, message };
 }
 

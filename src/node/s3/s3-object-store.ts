@@ -20,7 +20,7 @@ import { nodeRandom } from '../node-random.ts';
 import { S3Client, S3Error, type S3Settings } from './s3-client.ts';
 import { type ChecksumKind, checksumHeaders, isWrittenBy, type Upload, uploadInParts, WRITE_ID } from './upload.ts';
 import { UploadBody } from './upload-body.ts';
-import { elementsOf, textOf } from './xml.ts';
+import { elementsOf, parseXml, textOf } from './xml.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -160,10 +160,11 @@ function refusesChecksum(error: unknown): boolean {
   );
 }
 
-function parsePage(xml: string): (ObjectPage & { token: string }) | undefined {
+function parsePage(text: string): (ObjectPage & { token: string }) | undefined {
+  const xml = parseXml(text);
   const isTruncated = textOf(xml, 'IsTruncated');
   const token = textOf(xml, 'NextContinuationToken') ?? '';
-  if (!xml.includes('</ListBucketResult') || (isTruncated !== 'true' && isTruncated !== 'false')) return undefined;
+  if (!text.includes('</ListBucketResult') || (isTruncated !== 'true' && isTruncated !== 'false')) return undefined;
   const objects: StoredObject[] = [];
   for (const element of elementsOf(xml, 'Contents')) {
     const key = textOf(element, 'Key');

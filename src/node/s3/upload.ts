@@ -4,7 +4,7 @@ import { ObjectStoreError } from '../../std/object-store.ts';
 import { Deadline } from '../http/deadline.ts';
 import type { S3Client } from './s3-client.ts';
 import { toBase64, UploadBody } from './upload-body.ts';
-import { escapeXml, textOf } from './xml.ts';
+import { escapeXml, parseXml, textOf } from './xml.ts';
 
 /** MD5 is ten times slower, but every server supports it. */
 export type ChecksumKind = 'crc32c' | 'md5';
@@ -60,7 +60,7 @@ async function tryInParts(
     ...(withCrc ? { 'x-amz-checksum-algorithm': 'CRC32C', [CHECKSUM_TYPE]: 'FULL_OBJECT' } : {}),
   };
   const begun = await client.send({ method: 'POST', key, query: { uploads: '' }, headers }, deadline);
-  const uploadId = textOf(Buffer.from(begun.body).toString(), 'UploadId');
+  const uploadId = textOf(parseXml(Buffer.from(begun.body).toString()), 'UploadId');
   if (!uploadId) throw new ObjectStoreError('unavailable', `The store returned no upload id for ${key}`);
   let isFinished = false;
   try {
