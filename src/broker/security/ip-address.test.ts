@@ -37,6 +37,7 @@ describe('parseAddressRange()', () => {
     ['::/0', '::1', true],
     ['fd00::/8', 'fdff::1', true],
     ['::1', '::1', true],
+    ['::10.0.0.1', '10.0.0.1', false],
   ])('%s contains %s: %s', (range, address, expected) => {
     expect(isWithin(parseAddress(address)!, parseAddressRange(range)!)).toBe(expected);
   });
