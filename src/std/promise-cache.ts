@@ -1,10 +1,11 @@
+import { LRUCache } from 'lru-cache';
+
 /** The most recently used values, and those that are being read. */
-export class PromiseCache<Key, Value> {
-  readonly #sizeMax: number;
-  readonly #values = new Map<Key, Promise<Value>>();
+export class PromiseCache<Key extends {}, Value> {
+  readonly #values: LRUCache<Key, Promise<Value>>;
 
   constructor(sizeMax = 16) {
-    this.#sizeMax = sizeMax;
+    this.#values = new LRUCache({ max: sizeMax });
   }
 
   /** A rejection is not cached. */
@@ -15,9 +16,7 @@ export class PromiseCache<Key, Value> {
         this.#values.delete(key);
         throw error;
       });
-    this.#values.delete(key);
     this.#values.set(key, value);
-    if (this.#values.size > this.#sizeMax) this.#values.delete(this.#values.keys().next().value!);
     return value;
   }
 }

@@ -1,12 +1,12 @@
 /** Resources shared by all partitions of a broker. */
 
+import { LRUCache } from 'lru-cache';
 import type { Disk } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
 import { PromiseCache } from '../../../std/promise-cache.ts';
 import { Semaphore } from '../../../std/semaphore.ts';
 import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
 import type { AbortBlock, BlockLink } from '../transactions/abort-block.ts';
-import { ByteCache } from './byte-cache.ts';
 import { CatchUpPace } from './catch-up-pace.ts';
 import { FilePool } from './file-pool.ts';
 import { PagePool, type PagePoolMachine } from './page-pool.ts';
@@ -21,6 +21,7 @@ const FILES_MAX = 2_048;
  * simultaneous checkpoints would stall them for about 100 ms.
  */
 const SYNCING_BYTES_MAX = 4 * 1024 * 1024;
+const INDEX_BYTES_MAX = 16 * 1024 * 1024;
 /** About 2 kB each. A consumer of year-old records needs four at a time for each partition. */
 export const ABORT_BLOCKS_MAX = 4_096;
 
@@ -35,7 +36,7 @@ export interface PartitionResources {
   readonly bookmarks: Bookmarks;
   readonly files: FilePool;
   readonly syncs: Semaphore;
-  readonly indexes: ByteCache;
+  readonly indexes: LRUCache<string, Uint8Array>;
   readonly abortBlocks: PromiseCache<BlockLink, AbortBlock | undefined>;
   /** The integer timestamp for commands and appended records. Briefly undefined while the time is uncertain. */
   readonly stampMs: () => number | undefined;
@@ -69,8 +70,6 @@ export interface PartitionResourceOptions extends PagePoolMachine {
   readonly tailBytesMax?: number;
   /** How much memory is kept for further reads of files. */
   readonly readPageBytesMax?: number;
-  /** The index cache's budget. */
-  readonly indexBytesMax?: number;
   readonly catchUpFreeBytesMin: number;
   readonly savesCopies: PartitionResources['savesCopies'];
   /** leader.replication.throttled.rate */
@@ -101,6 +100,6 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     catchUpPace: new CatchUpPace({ clock, timers }, options.catchUpBytesPerSecond ?? (() => Number.POSITIVE_INFINITY)),
     syncs: new Semaphore(SYNCING_BYTES_MAX),
     abortBlocks: new PromiseCache(ABORT_BLOCKS_MAX),
-    indexes: new ByteCache(options.indexBytesMax ?? 16 * 1024 * 1024),
+    indexes: new LRUCache({ maxSize: INDEX_BYTES_MAX, sizeCalculation: ({ length }) => Math.max(length, 1) }),
   };
 }
