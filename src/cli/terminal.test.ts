@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { print, printError, progress } from './terminal.ts';
+import { print, printError, progress, table } from './terminal.ts';
 
 function written(stream: NodeJS.WriteStream, action: () => void): string {
   const write = vi.spyOn(stream, 'write').mockReturnValue(true);
@@ -12,6 +12,12 @@ it('prints no control character but line feed and tab', () => {
   const [text, shown] = ['a\u001b[8m\u001b]0;b\u0007\r\u009b\n\tc', 'a\\x1b[8m\\x1b]0;b\\x07\\r\\u009b\n\tc\n'];
   expect(written(process.stdout, () => print(text))).toBe(shown);
   expect(written(process.stderr, () => printError(text))).toBe(shown);
+});
+
+it('aligns columns by the width of their text on a terminal', () => {
+  const columns = ['KEY', 'AGAIN'].map((title) => ({ title, text: (row: string) => row }));
+  const lines = table(columns, ['注文番号', 'zoe\u0308']).split('\n');
+  expect(lines).toEqual(['KEY       AGAIN', '注文番号  注文番号', 'zoe\u0308       zoe\u0308']);
 });
 
 it('escapes JSON without changing its value', () => {

@@ -1,5 +1,6 @@
 /** Terminal output and prompts: colours, tables and a progress line. */
 import { styleText } from 'node:util';
+import widthOf from 'fast-string-width';
 import { inWrittenOrder, printable } from '../std/printable.ts';
 
 export { printable };
@@ -65,10 +66,12 @@ export interface Column<Row> {
 
 export function table<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string {
   const widths = columns.map((column) =>
-    Math.max(column.title.length, ...rows.map((row) => printable(column.text(row)).length)),
+    Math.max(widthOf(column.title), ...rows.map((row) => widthOf(printable(column.text(row))))),
   );
-  const pad = (text: string, i: number): string =>
-    columns[i]?.align === 'right' ? text.padStart(widths[i] as number) : text.padEnd(widths[i] as number);
+  const pad = (text: string, i: number): string => {
+    const gap = ' '.repeat(widths[i]! - widthOf(text));
+    return columns[i]?.align === 'right' ? gap + text : text + gap;
+  };
   const lines = [
     style(
       'dim',
