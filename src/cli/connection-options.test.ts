@@ -36,7 +36,6 @@ test.each([
   ['UTF-8 with a byte order mark', Buffer.from(`\uFEFF${LIBRDKAFKA}`)],
   ['UTF-16', Buffer.from(`\uFEFF${LIBRDKAFKA}`, 'utf16le')],
   ['UTF-16, big-endian', Buffer.from(`\uFEFF${LIBRDKAFKA}`, 'utf16le').swap16()],
-  ['Latin-1', Buffer.from(LIBRDKAFKA, 'latin1')],
 ])('reads the first line of a file in %s', (_, bytes) => {
   writeFileSync(FILE, bytes);
   expect(readClientProperties(FILE)).toMatchObject({ tls: {}, credentials: { user: 'jürgen', mechanism: 'PLAIN' } });
@@ -44,6 +43,7 @@ test.each([
 
 test.each([
   [Buffer.from(LIBRDKAFKA, 'utf16le'), 'Save it as UTF-8'],
+  [Buffer.from(LIBRDKAFKA, 'latin1'), 'has characters that are not UTF-8'],
   ['{\n  "security.protocol": "SSL"\n}', 'Write security.protocol=VALUE'],
   ['KAFKA_BOOTSTRAP_SERVERS=staging:1', 'Write bootstrap.servers=VALUE'],
 ])('rejects a file that would be misread', (content, message) => {

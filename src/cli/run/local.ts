@@ -26,7 +26,7 @@ export interface LocalActions {
   scrub(options: { json: boolean }): Promise<void>;
   logs(id: string): Promise<void>;
   wipe(): Promise<void>;
-  certs(brokers: readonly string[], options: CertsOptions): void;
+  certs(brokers: readonly string[], options: CertsOptions): Promise<void>;
   demo(): Promise<void>;
 }
 

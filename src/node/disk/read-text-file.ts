@@ -6,11 +6,10 @@ const pipes = new Map<string, Buffer>();
 
 /** Synchronous, for short-lived commands. Error messages are user-facing. */
 export function readTextFile(path: string): string {
-  const bytes = readBytes(path);
-  const text = decodeText(bytes);
+  const text = decodeText(readBytes(path));
   if (text === undefined) throw new Error(`${path} ${NOT_TEXT}`);
-  // Fall back to Latin-1, as Java uses for properties.
-  return text.includes('\uFFFD') && !bytes.includes(0) ? bytes.toString('latin1').replace(/^\xef\xbb\xbf/, '') : text;
+  if (text.includes('\uFFFD')) throw new Error(`${path} has characters that are not UTF-8. Save it as UTF-8`);
+  return text;
 }
 
 function readBytes(path: string): Buffer {

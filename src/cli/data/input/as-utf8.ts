@@ -1,6 +1,7 @@
 import { markedEncoding } from '../../../std/decode-text.ts';
 
-const HEAD_BYTES = 8;
+/** The longest byte order mark. */
+const HEAD_BYTES = 3;
 
 /** Converts from the encoding of a byte order mark, or else from `encoding`. Without either, bytes pass unchanged. */
 export async function* asUtf8(input: AsyncIterable<Buffer>, encoding?: string): AsyncGenerator<Buffer> {
@@ -28,13 +29,8 @@ export async function* asUtf8(input: AsyncIterable<Buffer>, encoding?: string): 
 type Converter = (chunk?: Buffer) => Buffer;
 
 function converterFor(head: Buffer, given: string | undefined): Converter {
-  if (['fffe0000', '0000feff'].includes(head.toString('hex', 0, 4)))
-    throw new Error('The input is UTF-32. Save it as UTF-8, or pass --encoding binary to keep its bytes');
   const encoding = markedEncoding(head) ?? given;
-  if (encoding === undefined) {
-    rejectUnmarkedUtf16(head);
-    return (chunk = Buffer.alloc(0)) => chunk;
-  }
+  if (encoding === undefined) return (chunk = Buffer.alloc(0)) => chunk;
   const decoder = new TextDecoder(encoding, { fatal: true });
   return (chunk) => {
     try {
@@ -45,10 +41,4 @@ function converterFor(head: Buffer, given: string | undefined): Converter {
       );
     }
   };
-}
-
-function rejectUnmarkedUtf16(head: Buffer): void {
-  if (!/^(?:([\s -~]\0){4}|(\0[\s -~]){4})/.test(head.toString('latin1', 0, HEAD_BYTES))) return;
-  const encoding = head[0] === 0 ? 'utf-16be' : 'utf-16le';
-  throw new Error(`The input looks like UTF-16. Pass --encoding ${encoding}, or --encoding binary to keep its bytes`);
 }

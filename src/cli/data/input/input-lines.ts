@@ -1,10 +1,22 @@
+import { isUtf8 } from 'node:buffer';
 import { BATCH_BYTES_MAX } from '../../../std/size-limits.ts';
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
-/** Yields batches of lines as they arrive, without line endings. With `isWhole`, the entire input is one line. */
-export async function* inputLines(input: AsyncIterable<Buffer>, { isWhole = false } = {}): AsyncGenerator<Buffer[]> {
+interface LineRules {
+  /** The entire input is one line. */
+  readonly isWhole?: boolean;
+  /** Text with carriage returns and without any line feed is an error, instead of one line. */
+  readonly rejectsReturns?: boolean;
+}
+
+/** Yields batches of lines as they arrive, without line endings. */
+export async function* inputLines(
+  input: AsyncIterable<Buffer>,
+  { isWhole = false, rejectsReturns = false }: LineRules = {},
+): AsyncGenerator<Buffer[]> {
+  let hasLineFeed = false;
   let begun: Buffer[] = [];
   let begunBytes = 0;
   for await (const chunk of input) {
@@ -16,6 +28,7 @@ export async function* inputLines(input: AsyncIterable<Buffer>, { isWhole = fals
       start = end + 1;
     }
     if (lines.length > 0) {
+      hasLineFeed = true;
       begun = [];
       begunBytes = 0;
       yield lines;
@@ -25,5 +38,8 @@ export async function* inputLines(input: AsyncIterable<Buffer>, { isWhole = fals
     if (begunBytes > BATCH_BYTES_MAX)
       throw new Error(`A record cannot be larger than ${BATCH_BYTES_MAX / 2 ** 20} MiB`);
   }
-  if (begunBytes > 0 || isWhole) yield [Buffer.concat(begun)];
+  const last = Buffer.concat(begun);
+  if (rejectsReturns && !hasLineFeed && last.includes(CARRIAGE_RETURN) && isUtf8(last))
+    throw new Error('The lines end with carriage returns alone. Save them with LF or CRLF, or pass --encoding binary');
+  if (begunBytes > 0 || isWhole) yield [last];
 }

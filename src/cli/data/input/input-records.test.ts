@@ -35,7 +35,6 @@ test.each<[string, (text: string) => string | Buffer, Partial<InputFormat>?]>([
   ['UTF-16 without a mark', utf16, { encoding: 'utf-16le' }],
   ['Windows-1252', (text) => latin1(text.replace('€', '\x80')), { encoding: 'windows-1252' }],
   ['CRLF', (text) => text.replaceAll('\n', '\r\n')],
-  ['CR', (text) => text.replaceAll('\n', '\r')],
   ['blank lines', (text) => `\n${text.replaceAll('\n', '\n \t\n\n')}`],
   ['no final line end', (text) => text.trimEnd()],
   ['a title', (text) => `Report "1\n${text}`, { skipLines: 1 }],
@@ -57,6 +56,7 @@ test.each<Case<string>>([
   ['spaces after commas', 'a, b\n1, "2"', {}, '{"a":"1","b":"2"}'],
   ['unused rows and columns', ',,\na,b,\n1,2,\n,,', {}, '{"a":"1","b":"2"}'],
   ['CR between rows and LF in a cell', 'a,b\r1,"2\n3"\r', {}, '{"a":"1","b":"2\\n3"}'],
+  ['CR between rows', 'a,b\r1,2\r', {}, '{"a":"1","b":"2"}'],
   ['no header', '1:2', { columns: ['a', 'b'], delimiter: ':' }, '{"a":"1","b":"2"}'],
 ])('reads CSV with %s', async (_, input, format, value) => {
   expect(texts(await read(input, { ...csv, ...format }))).toEqual([`=${value}`]);
@@ -66,7 +66,9 @@ test.each<Case<RegExp>>([
   ['another encoding', latin1('a\n\nzoë'), {}, /^Line 3: .*--encoding windows-1252/],
   ['UTF-16 without a mark', utf16('hello'), {}, /--encoding utf-16le/],
   ['truncated UTF-16', utf16('\uFEFFhello').subarray(0, -1), {}, /not valid utf-16le/],
-  ['UTF-32', latin1('\xff\xfe\0\0a\0\0\0'), {}, /UTF-32/],
+  ['UTF-32', latin1('\xff\xfe\0\0a\0\0\0'), {}, /zero byte. Save it as UTF-8/],
+  ['CR between lines', 'a\rb\r', {}, /carriage returns/],
+  ['CR after a skipped title', 'Report\ra\r1\r', { ...csv, skipLines: 1 }, /carriage returns/],
   ['two possible delimiters', 'a;b,c', csv, /^Line 1: .*--delimiter/],
   ['a title', 'Report\na;b\n1;2', csv, /^Line 2: .*--skip-lines/],
   ['a padded title', 'Report,\na,b\n1,2', csv, /^Line 2: Column 2 .*--skip-lines/],

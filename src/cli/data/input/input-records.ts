@@ -4,7 +4,6 @@ import { isUtf8 } from 'node:buffer';
 import type { OutgoingRecord } from '../../../client/outgoing-record.ts';
 import type { RecordHeader } from '../../../kafka-protocol/record-cursor.ts';
 import { RUN_AT_HEADER } from '../../../kafka-protocol/run-at-header.ts';
-import { BATCH_BYTES_MAX } from '../../../std/size-limits.ts';
 import { recordFromJson } from '../record-json.ts';
 import { asUtf8 } from './as-utf8.ts';
 import { type ColumnChoice, CsvColumns } from './csv-columns.ts';
@@ -40,6 +39,7 @@ export interface InputContext {
 export type InputRecord = OutgoingRecord & Numbered;
 
 export const ENCODING_ADVICE = 'Name its encoding, such as --encoding windows-1252';
+const ZERO_BYTE = 'The input has a zero byte. Save it as UTF-8, or name its encoding, such as --encoding utf-16le';
 
 export function inputRecords(
   chunks: AsyncIterable<Buffer>,
@@ -89,13 +89,15 @@ function linesOf(
   const isBinary = encoding === 'binary' || (isWhole && encoding === undefined);
   const converted = isBinary ? chunks : asUtf8(chunks, encoding);
   if (isBinary || isWhole) return numbered(inputLines(converted, { isWhole }), skipLines);
-  return mapLines(numbered(inputLines(withLineFeeds(converted)), skipLines), (each) => {
+  // The CSV parser splits rows at carriage returns, but only after lines are skipped.
+  const rejectsReturns = input !== 'csv' || skipLines > 0;
+  return mapLines(numbered(inputLines(converted, { rejectsReturns }), skipLines), (each) => {
     const { line, bytes } = each;
     if (isUtf8(bytes) && !bytes.includes(0)) {
       // Files that were joined with cat have a byte order mark each.
       return bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? { line, bytes: bytes.subarray(3) } : each;
     }
-    const problem = `The input ${bytes.includes(0) ? 'has a zero byte' : 'is not UTF-8 text'}. ${ENCODING_ADVICE}`;
+    const problem = bytes.includes(0) ? ZERO_BYTE : `The input is not UTF-8 text. ${ENCODING_ADVICE}`;
     if (input !== 'lines') throw new Error(problem);
     if (onBinary === undefined)
       throw new Error(`${problem}, or keep its bytes with --encoding binary or --input whole`);
@@ -119,28 +121,4 @@ function split(line: Buffer, separator: Buffer | undefined): Partial<OutgoingRec
   const at = line.indexOf(separator);
   if (at < 0) throw new Error(`There is no ${JSON.stringify(separator.toString())} between key and value`);
   return { key: line.subarray(0, at), value: line.subarray(at + separator.length) };
-}
-
-/** Turns carriage returns into line feeds in text that has no line feed. In any other input they may be data. */
-async function* withLineFeeds(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const held: Buffer[] = [];
-  let bytes = 0;
-  let convert: ((chunk: Buffer) => Buffer) | undefined;
-  for await (const chunk of input) {
-    held.push(chunk);
-    bytes += chunk.length;
-    if (convert === undefined && chunk.some(isLineFeedOrBinary)) convert = (same) => same;
-    // No line can be this long.
-    if (bytes > BATCH_BYTES_MAX) convert ??= replaceReturns;
-    if (convert !== undefined) yield* held.splice(0).map(convert);
-  }
-  yield* held.map(replaceReturns);
-}
-
-function isLineFeedOrBinary(byte: number): boolean {
-  return byte < 0x20 && byte !== 0x09 && byte !== 0x0d;
-}
-
-function replaceReturns(chunk: Buffer): Buffer {
-  return Buffer.from(chunk.toString('latin1').replaceAll('\r', '\n'), 'latin1');
 }
