@@ -35,6 +35,9 @@ const EXTERNALS = [
   'kerberos',
 ];
 
+/** No broker issues certificates. */
+const LAZY_BUNDLES = [...LAZY_LIBRARIES, 'issue-certificate'];
+
 // The directive counts only at the top of the file.
 const banner = "'use strict';const importMetaUrl = require('node:url').pathToFileURL(__filename).href;";
 /** Bundled into an ES module, a library has no file name. Its optional packages are then sought beside the program. */
@@ -58,7 +61,7 @@ const options: BuildOptions = {
     {
       name: 'lazy-libraries',
       setup({ onResolve, onLoad }) {
-        onResolve({ filter: new RegExp(`/(${LAZY_LIBRARIES.join('|')})\\.ts$`) }, ({ path, kind }) =>
+        onResolve({ filter: new RegExp(`/(${LAZY_BUNDLES.join('|')})\\.ts$`) }, ({ path, kind }) =>
           kind === 'entry-point' ? undefined : { path: basename(path, '.ts'), namespace: 'lazy' },
         );
         onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
@@ -117,6 +120,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
     kind: { ...SHORT_NAMES, mainFields: ['module', 'main'] },
   },
   'foreign-parquet.cjs': { source: 'src/modules/lake/export/foreign-parquet.ts', kind: SHORT_NAMES },
+  'issue-certificate.cjs': { source: 'src/local/issue-certificate.ts', kind: SHORT_NAMES },
   'parse-schema.cjs': { source: 'src/schemas/parse-schema.ts', kind: SHORT_NAMES },
   'web-tokens.cjs': { source: 'src/broker/security/sasl/web-tokens.ts', kind: SHORT_NAMES },
   'local.cjs': { source: 'src/bin/local.ts' },

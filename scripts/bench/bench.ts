@@ -293,7 +293,7 @@ async function kindsOf(
   }
   console.error('Building');
   build();
-  const common = isComparison ? [...writeKeystore(directory), PROMPT_GROUPS] : [];
+  const common = isComparison ? [...(await writeKeystore(directory)), PROMPT_GROUPS] : [];
   const flotilla = (own: Pick<FlotillaOptions, 'name' | 'port' | 'repository'>): SystemKind => {
     const all = { ...own, directory, properties: [...common, ...options.property] };
     return isComparison ? flotillaWithTls(all) : new FlotillaKind(all);

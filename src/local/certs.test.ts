@@ -11,10 +11,10 @@ function newDirectory(): string {
   return join(parent, 'certs');
 }
 
-it('issues broker certificates with host names, and client certificates without', () => {
+it('issues broker certificates with host names, and client certificates without', async () => {
   const directory = newDirectory();
   const options = { brokers: ['one.example.org,10.0.0.1', '::1'], clients: ['alice'], directory };
-  expect(makeCerts(options)).toContain('advertised.listeners=SSL://one.example.org:9092');
+  expect(await makeCerts(options)).toContain('advertised.listeners=SSL://one.example.org:9092');
   const read = (name: string) => new X509Certificate(readFileSync(join(directory, name)));
   const names = ['broker-1.pem', 'broker-2.pem', 'client-alice.pem'];
   expect(names.map((name) => read(name).subjectAltName)).toEqual([
@@ -26,15 +26,15 @@ it('issues broker certificates with host names, and client certificates without'
     expect(read(name).verify(read('ca.pem').publicKey)).toBe(true);
     expect(statSync(join(directory, name)).mode & 0o777).toBe(0o600);
   }
-  expect(() => makeCerts(options)).toThrow('already contains a CA');
+  await expect(makeCerts(options)).rejects.toThrow('already contains a CA');
 });
 
 it.each([
   [['one:9092'], ['alice'], 'Leave ports out'],
   [['one,'], ['alice'], 'neither a host name'],
   [['one'], ['../alice'], '--client'],
-])('rejects %s with %s, and writes nothing', (brokers, clients, words) => {
+])('rejects %s with %s, and writes nothing', async (brokers, clients, words) => {
   const directory = newDirectory();
-  expect(() => makeCerts({ brokers, clients, directory })).toThrow(words);
+  await expect(makeCerts({ brokers, clients, directory })).rejects.toThrow(words);
   expect(existsSync(directory)).toBe(false);
 });

@@ -17,20 +17,20 @@ export interface CertsOptions {
 }
 
 /** Writes the files and returns the instructions to print. */
-export function makeCerts(options: CertsOptions): string {
+export async function makeCerts(options: CertsOptions): Promise<string> {
   const directory = resolve(options.directory);
   const brokers = options.brokers.map((names) => names.split(','));
   refuseNames(brokers.flat(), options.clients);
   if (existsSync(join(directory, 'ca.pem'))) {
     throw new ClusterError(`${directory} already contains a CA. Choose another directory with --out`);
   }
-  const authority = new TestAuthority();
+  const authority = await TestAuthority.create();
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const write = (name: string, text: string): void => writeFileSync(join(directory, name), text, { mode: 0o600 });
   for (const [index, hosts] of brokers.entries()) {
-    write(`broker-${index + 1}.pem`, authority.keyStoreOf(`broker-${index + 1}`, hosts));
+    write(`broker-${index + 1}.pem`, await authority.keyStoreOf(`broker-${index + 1}`, hosts));
   }
-  for (const client of options.clients) write(`client-${client}.pem`, authority.keyStoreOf(client));
+  for (const client of options.clients) write(`client-${client}.pem`, await authority.keyStoreOf(client));
   writeFileSync(join(directory, 'ca.pem'), authority.certificate);
   return instructions(directory, brokers[0]![0]!, options.clients[0]!);
 }

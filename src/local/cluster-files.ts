@@ -215,7 +215,6 @@ export class ClusterFiles {
   /** Writes cluster.json and the properties of all brokers. */
   write(): void {
     mkdirSync(this.directory, { recursive: true, mode: 0o700 });
-    this.secure?.create(this.bootstrapServers);
     for (const id of this.ids) {
       mkdirSync(this.brokerDirectory(id), { recursive: true });
       const text = `${stringify(this.#brokerProperties(id), { lineWidth: null })}\n`;

@@ -92,9 +92,10 @@ describe('ClusterFiles', () => {
     expect(plan()).toMatchObject({ ids: [1, 2, 3, 4], voters: [1, 2, 3, 4, 5], storedIds: [1, 2, 3, 4, 5] });
   });
 
-  it('creates a secure cluster once, with keys and passwords that only the owner can read', () => {
+  it('creates a secure cluster once, with keys and passwords that only the owner can read', async () => {
     const secure = () => ClusterFiles.plan(environment, { nodes: undefined, properties: {}, secure: true });
     const files = secure();
+    await files.secure!.create(files.bootstrapServers);
     files.write();
     const text = readFileSync(files.propertiesFile(1), 'utf8');
     const { config, warnings } = parseBrokerConfig(text);
@@ -110,6 +111,7 @@ describe('ClusterFiles', () => {
       const { mode } = statSync(join(directory, name));
       expect(mode & 0o077, name).toBe(name === 'ca.pem' ? 0o044 : 0);
     }
+    await plan().secure!.create(files.bootstrapServers);
     plan().write();
     expect(readFileSync(files.propertiesFile(1), 'utf8')).toBe(text);
 

@@ -50,6 +50,7 @@ export async function start(options: {
     throw new ClusterError('Properties cannot be changed while brokers are running; stop them first');
   }
   for (const broker of missing) await broker.checkFree();
+  await files.secure?.create(files.bootstrapServers);
   if (missing.length > 0 || request.mayShrink) files.write();
   for (const id of retired) print(`Broker ${id} has left the cluster; ${files.brokerDirectory(id)} can be deleted`);
   const webConsole = options.hasConsole ? new ConsoleProcess(files) : undefined;

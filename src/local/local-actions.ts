@@ -27,8 +27,9 @@ export const LOCAL_ACTIONS: LocalActions = {
   scrub,
   logs: (id) => logs(parseId(id)),
   wipe,
-  certs: (brokers, { client, out }) =>
-    process.stdout.write(makeCerts({ brokers, clients: client.split(','), directory: out })),
+  async certs(brokers, { client, out }) {
+    process.stdout.write(await makeCerts({ brokers, clients: client.split(','), directory: out }));
+  },
   demo: runDemo,
 };
 

@@ -35,12 +35,16 @@ export class SecureCluster {
   }
 
   /** Does nothing if the files exist. `bootstrapServers` goes into the client properties. */
-  create(bootstrapServers: string): void {
+  async create(bootstrapServers: string): Promise<void> {
     if (existsSync(this.#file('passwords.json'))) return;
     mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-    const authority = new TestAuthority();
+    const authority = await TestAuthority.create();
     writeFileSync(this.#file('ca.pem'), authority.certificate);
-    writeFileSync(this.#file('broker.pem'), authority.keyStoreOf('broker', ['localhost', '127.0.0.1', '::1']), PRIVATE);
+    writeFileSync(
+      this.#file('broker.pem'),
+      await authority.keyStoreOf('broker', ['localhost', '127.0.0.1', '::1']),
+      PRIVATE,
+    );
     const passwords = { [ADMIN]: newPassword(), [USER]: newPassword() } as Passwords;
     for (const [user, password] of Object.entries(passwords)) this.#writeClientFiles(bootstrapServers, user, password);
     writeFileSync(this.#file('passwords.json'), `${JSON.stringify(passwords, null, 2)}\n`, PRIVATE);

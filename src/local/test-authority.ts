@@ -1,10 +1,18 @@
 /** A test CA. Its key is never saved, so no more certificates can be issued later. */
-import { type CertificateOptions, type Issued, issueCertificate } from './issue-certificate.ts';
+import type { CertificateOptions, Issued } from './issue-certificate.ts';
 
 const DAY_MS = 86_400_000;
 
 export class TestAuthority {
-  readonly #ca = issue('CA of this cluster');
+  readonly #ca: Issued;
+
+  static async create(): Promise<TestAuthority> {
+    return new TestAuthority(await issue('CA of this cluster'));
+  }
+
+  private constructor(ca: Issued) {
+    this.#ca = ca;
+  }
 
   /** PEM. */
   get certificate(): string {
@@ -12,13 +20,14 @@ export class TestAuthority {
   }
 
   /** PEM: a new private key with its certificate. */
-  keyStoreOf(name: string, hosts: readonly string[] = []): string {
-    const { key, certificate } = issue(name, { hosts, issuer: this.#ca });
+  async keyStoreOf(name: string, hosts: readonly string[] = []): Promise<string> {
+    const { key, certificate } = await issue(name, { hosts, issuer: this.#ca });
     return key + certificate;
   }
 }
 
-function issue(name: string, more: Pick<CertificateOptions, 'hosts' | 'issuer'> = {}): Issued {
+async function issue(name: string, more: Pick<CertificateOptions, 'hosts' | 'issuer'> = {}): Promise<Issued> {
+  const { issueCertificate } = await import('./issue-certificate.ts');
   const subject = [
     ['O', 'Flotilla'],
     ['CN', name],

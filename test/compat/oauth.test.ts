@@ -25,8 +25,8 @@ beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
   // The provider's certificate is signed by a private CA.
   const span = { validFromMs: 0, validToMs: Date.now() + 3_600_000 };
-  const issuer = issueCertificate({ subject: [['CN', 'Company']], ...span });
-  const { key, certificate: cert } = issueCertificate({
+  const issuer = await issueCertificate({ subject: [['CN', 'Company']], ...span });
+  const { key, certificate: cert } = await issueCertificate({
     subject: [['CN', 'id']],
     hosts: ['127.0.0.1'],
     issuer,

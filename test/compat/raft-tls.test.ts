@@ -15,8 +15,8 @@ const DAY_MS = 86_400_000;
 const span = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + 30 * DAY_MS };
 
 test('every produce succeeds while brokers are restarted one by one: accept, dial, required', async () => {
-  const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
-  const broker = issueCertificate({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'], issuer: ca, ...span });
+  const ca = await issueCertificate({ subject: [['CN', 'CA']], ...span });
+  const broker = await issueCertificate({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'], issuer: ca, ...span });
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
   writeFileSync(join(directory, 'broker.pem'), broker.key + broker.certificate);
   writeFileSync(join(directory, 'ca.pem'), ca.certificate);
@@ -74,22 +74,25 @@ test.each([
     writeFileSync(join(directory, name), text);
     return join(directory, name);
   };
-  const [ca, otherCa] = ['CA', 'other CA'].map((name) => issueCertificate({ subject: [['CN', name]], ...span })) as [
-    Issued,
-    Issued,
-  ];
+  const ca = await issueCertificate({ subject: [['CN', 'CA']], ...span });
+  const otherCa = await issueCertificate({ subject: [['CN', 'other CA']], ...span });
   const listOf = (issuer: Issued, revoked: Issued[]) =>
     issueRevocationList(issuer, revoked, { updatedMs: span.validFromMs, expiresMs: span.validToMs });
-  const [trustStore, lists] = [ca.certificate + otherCa.certificate, listOf(ca, []) + listOf(otherCa, [])];
+  const [trustStore, lists] = [
+    ca.certificate + otherCa.certificate,
+    (await listOf(ca, [])) + (await listOf(otherCa, [])),
+  ];
   const cluster = await InspectedCluster.create(3, { 'raft.tls.mode': 'required' });
   onTestFinished(() => cluster.close());
-  const keys = cluster.ids.map((id) =>
-    issueCertificate({
-      subject: [['CN', 'broker']],
-      hosts: ['127.0.0.1'],
-      issuer: id === outcast ? otherCa : ca,
-      ...span,
-    }),
+  const keys = await Promise.all(
+    cluster.ids.map((id) =>
+      issueCertificate({
+        subject: [['CN', 'broker']],
+        hosts: ['127.0.0.1'],
+        issuer: id === outcast ? otherCa : ca,
+        ...span,
+      }),
+    ),
   );
   await Promise.all(
     cluster.ids.map((id) => {
@@ -107,7 +110,8 @@ test.each([
   const [one, another] = cluster.ids.filter((id) => id !== outcast) as [number, number];
   const { link } = linksOf(one).find(({ brokerId }) => brokerId === another)!;
 
-  if (how.includes('revoked')) write('others.crl', listOf(ca, []) + listOf(otherCa, [keys[outcast - 1]!]));
+  if (how.includes('revoked'))
+    write('others.crl', (await listOf(ca, [])) + (await listOf(otherCa, [keys[outcast - 1]!])));
   else write('others.pem', ca.certificate);
   await cluster.checkPeerCertificates();
   await until(() => linksOf(outcast).length === 0 && linksOf(one).length === 1 && linksOf(another).length === 1);
@@ -118,9 +122,14 @@ test.each([
 test('brokers link with a trust store that has only their intermediate CA', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const root = issueCertificate({ subject: [['CN', 'root']], ...span });
-  const issuer = issueCertificate({ subject: [['CN', 'issuing']], issuer: root, isCa: true, ...span });
-  const { key, certificate } = issueCertificate({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'], issuer, ...span });
+  const root = await issueCertificate({ subject: [['CN', 'root']], ...span });
+  const issuer = await issueCertificate({ subject: [['CN', 'issuing']], issuer: root, isCa: true, ...span });
+  const { key, certificate } = await issueCertificate({
+    subject: [['CN', 'broker']],
+    hosts: ['127.0.0.1'],
+    issuer,
+    ...span,
+  });
   writeFileSync(join(directory, 'broker.pem'), key + certificate);
   writeFileSync(join(directory, 'ca.pem'), issuer.certificate);
   const cluster = await InspectedCluster.start(3, {
@@ -133,8 +142,13 @@ test('brokers link with a trust store that has only their intermediate CA', asyn
 });
 
 test('a server-only certificate is rejected before the broker starts', async () => {
-  const issuer = issueCertificate({ subject: [['CN', 'CA']], ...span });
-  const { key, certificate } = issueCertificate({ subject: [['CN', 'broker']], issuer, isServerOnly: true, ...span });
+  const issuer = await issueCertificate({ subject: [['CN', 'CA']], ...span });
+  const { key, certificate } = await issueCertificate({
+    subject: [['CN', 'broker']],
+    issuer,
+    isServerOnly: true,
+    ...span,
+  });
   const lines = Object.entries({
     'node.id': '1',
     'log.dirs': '/data',

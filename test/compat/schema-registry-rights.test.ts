@@ -73,9 +73,9 @@ test('over TLS, a client certificate names the user', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const span = { validFromMs: 0, validToMs: Date.now() + 3_600_000 };
-  const issuer = issueCertificate({ subject: [['CN', 'Company']], ...span });
+  const issuer = await issueCertificate({ subject: [['CN', 'Company']], ...span });
   const issue = (name: string) => issueCertificate({ subject: [['CN', name]], hosts: ['127.0.0.1'], issuer, ...span });
-  const broker = issue('broker');
+  const broker = await issue('broker');
   writeFileSync(join(directory, 'broker.pem'), broker.key + broker.certificate);
   writeFileSync(join(directory, 'ca.pem'), issuer.certificate);
   const secured = await InspectedCluster.start(1, {
@@ -88,7 +88,7 @@ test('over TLS, a client certificate names the user', async () => {
   });
   onTestFinished(() => secured.close());
   const statusAs = async (name?: string) => {
-    const own = name === undefined ? undefined : issue(name);
+    const own = name === undefined ? undefined : await issue(name);
     const options = { ca: issuer.certificate, key: own?.key, cert: own?.certificate, agent: false };
     const [response] = await once(get(`${secured.registryUrls()[0]}/subjects/a/versions`, options), 'response');
     return response.resume().statusCode;

@@ -13,9 +13,9 @@ import { InspectedCluster } from '../support/inspected-cluster.ts';
 
 const DAY_MS = 86_400_000;
 const span = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + 30 * DAY_MS };
-const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
-const broker = issueCertificate({ subject: [['CN', 'broker']], hosts: ['localhost'], issuer: ca, ...span });
-const alice = issueCertificate({ subject: [['CN', 'alice']], issuer: ca, ...span });
+const ca = await issueCertificate({ subject: [['CN', 'CA']], ...span });
+const broker = await issueCertificate({ subject: [['CN', 'broker']], hosts: ['localhost'], issuer: ca, ...span });
+const alice = await issueCertificate({ subject: [['CN', 'alice']], issuer: ca, ...span });
 const tls = { ca: ca.certificate, key: alice.key, cert: alice.certificate };
 
 let directory: string;

@@ -32,11 +32,11 @@ const newer = new ScriptCluster({ port: PORT });
 const { ids, bootstrap, directory, environment } = newer;
 const older = new ScriptCluster({ port: PORT, directory, root: resolve(given) });
 
-function tlsProperties(): string[] {
-  const authority = new TestAuthority();
+async function tlsProperties(): Promise<string[]> {
+  const authority = await TestAuthority.create();
   const keyStore = join(directory, 'broker.pem');
   const trustStore = join(directory, 'ca.pem');
-  writeFileSync(keyStore, authority.keyStoreOf('broker', ['127.0.0.1']), { mode: 0o600 });
+  writeFileSync(keyStore, await authority.keyStoreOf('broker', ['127.0.0.1']), { mode: 0o600 });
   writeFileSync(trustStore, authority.certificate);
   return [
     'raft.tls.mode=required',
@@ -113,7 +113,7 @@ async function expectLevel(isRaised: boolean): Promise<void> {
 
 let isWriting = true;
 try {
-  await run(older, 'start', ...(values.tls ? tlsProperties() : []));
+  await run(older, 'start', ...(values.tls ? await tlsProperties() : []));
   const addsLevel = (await withClient(CONNECTION, readFeatureLevel)).highest < HIGHEST_FEATURE_LEVEL;
   const kafka = new kafkajs.Kafka({
     brokers: bootstrap,

@@ -109,10 +109,10 @@ function shippedRules(): string {
   return rules;
 }
 
-function writeCertificate(days: number): void {
+async function writeCertificate(days: number): Promise<void> {
   const validity = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + days * DAY_MS };
   const subject = [['CN', 'broker']] as const;
-  const { key, certificate } = issueCertificate({ subject, hosts: ['localhost'], ...validity });
+  const { key, certificate } = await issueCertificate({ subject, hosts: ['localhost'], ...validity });
   writeFileSync(join(folder, 'broker.pem'), key + certificate);
 }
 
@@ -134,7 +134,7 @@ beforeAll(async () => {
     'disk.free.min.bytes=10000000',
     'disk.reserve.bytes=10000000',
   );
-  writeCertificate(365);
+  await writeCertificate(365);
   secure.spawn(1, { listeners: `SSL://${secure.bootstrap[0]}`, 'ssl.keystore.location': join(folder, 'broker.pem') });
   for (const topic of ['orders', 'strict', 'read']) await flotilla('topics', 'create', topic, '--partitions', '3');
   const jobs = { flotilla: brokers.ids.map(instanceOf), 'flotilla-secure': [secure.address(1, 'http')] };
@@ -303,9 +303,9 @@ test('a disk fills up until retention is lowered', async () => {
 });
 
 test('an expiring certificate is replaced', async () => {
-  writeCertificate(3);
+  await writeCertificate(3);
   await fires('FlotillaCertificateExpires', { job: 'flotilla-secure' });
-  writeCertificate(365);
+  await writeCertificate(365);
   await ends('FlotillaCertificateExpires');
 });
 

@@ -19,8 +19,8 @@ const run = promisify(execFile);
 let cluster: InspectedCluster;
 beforeAll(async () => {
   const span = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + DAY_MS };
-  const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
-  const broker = issueCertificate({ subject: [['CN', 'broker']], hosts: ['localhost'], issuer: ca, ...span });
+  const ca = await issueCertificate({ subject: [['CN', 'CA']], ...span });
+  const broker = await issueCertificate({ subject: [['CN', 'broker']], hosts: ['localhost'], issuer: ca, ...span });
   writeFileSync(caFile, ca.certificate);
   writeFileSync(join(directory, 'broker.pem'), broker.key + broker.certificate);
   cluster = await InspectedCluster.start(3, {

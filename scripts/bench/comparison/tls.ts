@@ -10,13 +10,13 @@ export type Transport = 'plaintext' | 'TLS';
 
 const DAY_MS = 86_400_000;
 const validity = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + 90 * DAY_MS };
-const issuer = issueCertificate({ subject: [['CN', 'Benchmark CA']], ...validity });
+const issuer = await issueCertificate({ subject: [['CN', 'Benchmark CA']], ...validity });
 
 export const CA: string = issuer.certificate;
 
 /** Writes a keystore, and returns the properties that name it. */
-export function writeKeystore(directory: string): string[] {
-  const { key, certificate } = issueCertificate({
+export async function writeKeystore(directory: string): Promise<string[]> {
+  const { key, certificate } = await issueCertificate({
     subject: [['CN', 'broker']],
     hosts: ['127.0.0.1'],
     issuer,

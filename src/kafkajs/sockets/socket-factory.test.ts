@@ -182,8 +182,8 @@ describe('createSocketFactory', () => {
     ['127.0.0.1', {}, false],
     ['localhost', { servername: 'broker.test' }, 'broker.test'],
   ])('names the server over TLS as kafkajs does, also in probes: %s %j', async (host, options, servername) => {
-    const authority = new TestAuthority();
-    const pem = authority.keyStoreOf('broker', ['localhost', '127.0.0.1', 'broker.test']);
+    const authority = await TestAuthority.create();
+    const pem = await authority.keyStoreOf('broker', ['localhost', '127.0.0.1', 'broker.test']);
     const names: TLSSocket['servername'][] = [];
     const server = createTlsServer({ key: pem, cert: pem }, (socket) => {
       names.push(socket.on('error', () => socket.destroy()).servername);

@@ -11,8 +11,8 @@ import { openObjectStore } from '../open-object-store.ts';
 import { NodeHttpClient } from './node-http-client.ts';
 
 const VALID = { validFromMs: Date.now() - 60_000, validToMs: Date.now() + 3_600_000 };
-const ca = issueCertificate({ subject: [['CN', 'Company']], ...VALID });
-const issued = issueCertificate({ subject: [['CN', 's3']], hosts: ['127.0.0.1'], issuer: ca, ...VALID });
+const ca = await issueCertificate({ subject: [['CN', 'Company']], ...VALID });
+const issued = await issueCertificate({ subject: [['CN', 's3']], hosts: ['127.0.0.1'], issuer: ca, ...VALID });
 
 let folder: string;
 let bundle: string;

@@ -17,8 +17,8 @@ import { connectSocket, NodeNetwork } from './node-network.ts';
 const DAY_MS = 86_400_000;
 const nowMs = Date.now();
 const span = { validFromMs: nowMs - DAY_MS, validToMs: nowMs + 30 * DAY_MS };
-const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
-const otherCa = issueCertificate({ subject: [['CN', 'Other CA']], ...span });
+const ca = await issueCertificate({ subject: [['CN', 'CA']], ...span });
+const otherCa = await issueCertificate({ subject: [['CN', 'Other CA']], ...span });
 const issue = (name: string, options = {}) =>
   issueCertificate({
     subject: [
@@ -30,8 +30,8 @@ const issue = (name: string, options = {}) =>
     ...span,
     ...options,
   });
-const broker = issue('broker');
-const alice = issue('alice');
+const broker = await issue('broker');
+const alice = await issue('alice');
 
 let directory: string;
 let keyFile: string;
@@ -40,14 +40,14 @@ const network = new NodeNetwork();
 let listener: Listener;
 const lines: string[] = [];
 
-beforeAll(() => {
+beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'flotilla-tls-'));
   keyFile = join(directory, 'broker.pem');
   writeFileSync(keyFile, broker.key + broker.certificate);
   writeFileSync(join(directory, 'ca.pem'), ca.certificate);
   writeFileSync(
     join(directory, 'crl.pem'),
-    issueRevocationList(ca, [alice], { updatedMs: nowMs - DAY_MS, expiresMs: nowMs + DAY_MS }),
+    await issueRevocationList(ca, [alice], { updatedMs: nowMs - DAY_MS, expiresMs: nowMs + DAY_MS }),
   );
   settings = {
     keyStore: { kind: 'file', path: keyFile, password: undefined },
@@ -119,12 +119,12 @@ describe('NodeNetwork with TLS', () => {
     await listen({ revocationList: join(directory, 'crl.pem') });
     const strangers = [
       {},
-      as(issue('eve', { issuer: otherCa })),
-      as(issue('old', { validToMs: nowMs - 1000 })),
+      as(await issue('eve', { issuer: otherCa })),
+      as(await issue('old', { validToMs: nowMs - 1000 })),
       as(alice),
     ];
     for (const stranger of strangers) expect((await ask(stranger)).answer).toBe('closed');
-    const bob = await ask(as(issue('bob')));
+    const bob = await ask(as(await issue('bob')));
     expect(bob.answer).toBe('you are CN=bob,O=Flotilla');
     expect(lines).toEqual([
       expect.stringContaining('The client sent no certificate'),
@@ -137,7 +137,7 @@ describe('NodeNetwork with TLS', () => {
   test('with client auth "requested", accepts a missing certificate but not an invalid one', async () => {
     await listen({ clientAuth: 'requested' });
     expect((await ask()).answer).toBe('you are nobody');
-    expect((await ask(as(issue('eve', { issuer: otherCa })))).answer).toBe('closed');
+    expect((await ask(as(await issue('eve', { issuer: otherCa })))).answer).toBe('closed');
     expect(lines).toEqual(['The client certificate is not accepted: UNABLE_TO_VERIFY_LEAF_SIGNATURE']);
   });
 
@@ -165,13 +165,14 @@ describe('NodeNetwork with TLS', () => {
       await network.checkCertificates();
     };
     const before = readFileSync(keyFile, 'utf8');
-    const renewed = issue('broker', { validToMs: nowMs + 60 * DAY_MS });
+    const renewed = await issue('broker', { validToMs: nowMs + 60 * DAY_MS });
     await replace(renewed.key + renewed.certificate);
     const second = await shown();
     expect(second).not.toBe(first);
     expect(listener.certificate).toMatchObject({ isRefused: false });
     expect(listener.certificate!.expiresMs).toBeGreaterThan(span.validToMs);
-    for (const bad of ['half a fi', (({ key, certificate }) => key + certificate)(issue('broker', { hosts: ['b'] }))]) {
+    const misnamed = await issue('broker', { hosts: ['b'] });
+    for (const bad of ['half a fi', misnamed.key + misnamed.certificate]) {
       await replace(bad);
       expect(await shown()).toBe(second);
       expect(listener.certificate).toMatchObject({ isRefused: true });
@@ -245,7 +246,7 @@ describe('NodeNetwork with TLS', () => {
     const path = join(directory, 'early.pem');
     writeFileSync(path, broker.key + broker.certificate);
     await listen({ keyStore: { kind: 'file', path, password: undefined } });
-    const early = issue('broker', { validFromMs: nowMs + DAY_MS });
+    const early = await issue('broker', { validFromMs: nowMs + DAY_MS });
     writeFileSync(path, `${early.key}\n${early.certificate}`);
     await network.checkCertificates();
     expect(listener.certificate).toMatchObject({ isRefused: true });
@@ -271,12 +272,14 @@ test('NodeHttpServer does not treat a resumed session as a client certificate', 
   expect(await get(as(alice))).toBe('200');
 });
 
-describe('a trust store with only an intermediate CA', () => {
-  const [ours, theirs] = ['ours', 'theirs'].map((name) => issue(name, { isCa: true })) as [Issued, Issued];
-  const [app, stranger] = [ours, theirs].map((issuer): Issued => {
-    const { key, certificate } = issue('app', { issuer });
+describe('a trust store with only an intermediate CA', async () => {
+  const ours = await issue('ours', { isCa: true });
+  const theirs = await issue('theirs', { isCa: true });
+  const clientOf = async (issuer: Issued): Promise<Issued> => {
+    const { key, certificate } = await issue('app', { issuer });
     return { key, certificate: certificate + issuer.certificate };
-  }) as [Issued, Issued];
+  };
+  const [app, stranger] = [await clientOf(ours), await clientOf(theirs)];
   const trustStore = { kind: 'pem', pieces: [{ text: new Secret(ours.certificate) }] } as const;
 
   test("accepts that CA's clients, but not those of its sibling or the root", async () => {

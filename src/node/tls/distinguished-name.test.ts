@@ -37,8 +37,8 @@ test.each(BY_JAVA)('distinguishedName() matches Java for %s', (expected, hex) =>
   expect(distinguishedName(readBer(Buffer.from(hex, 'hex')))).toBe(expected);
 });
 
-test("subjectOf() reads a certificate's subject", () => {
-  const { certificate } = issueCertificate({
+test("subjectOf() reads a certificate's subject", async () => {
+  const { certificate } = await issueCertificate({
     subject: [
       ['C', 'DE'],
       ['O', 'Example, Inc.'],

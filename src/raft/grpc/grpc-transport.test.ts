@@ -228,19 +228,24 @@ describe('GrpcTransport', () => {
 
     it('checks the certificate against the name, not against the address', async () => {
       const validity = { validFromMs: 0, validToMs: Date.now() + 3_600_000 };
-      const issuer = issueCertificate({ subject: [['CN', 'CA']], ...validity });
-      const tlsFor = (host: string): Changes => {
-        const { certificate, key } = issueCertificate({ subject: [['CN', 'b']], hosts: [host], issuer, ...validity });
+      const issuer = await issueCertificate({ subject: [['CN', 'CA']], ...validity });
+      const tlsFor = async (host: string): Promise<Changes> => {
+        const { certificate, key } = await issueCertificate({
+          subject: [['CN', 'b']],
+          hosts: [host],
+          issuer,
+          ...validity,
+        });
         const [ca, cert] = [Buffer.from(issuer.certificate), Buffer.from(certificate)];
         return { security: { tls: { ca, cert, key: Buffer.from(key) } } };
       };
       const names = new PeerNames(timers, SILENT_LOG, () => Promise.resolve(FOUND));
-      const dialer = await world.start(1, { ...tlsFor('127.0.0.1'), names });
+      const dialer = await world.start(1, { ...(await tlsFor('127.0.0.1')), names });
       dialer.transport.setPeers([{ ...world.addressOf(2), host: HOST }]);
-      await world.start(2, tlsFor('127.0.0.1'));
+      await world.start(2, await tlsFor('127.0.0.1'));
       await until(() => dialer.lines.some((line) => line.includes('certificates is not accepted')));
       await world.kill(2);
-      const acceptor = await world.start(2, tlsFor(HOST));
+      const acceptor = await world.start(2, await tlsFor(HOST));
       await until(() => bothUp(dialer, acceptor));
     });
   });
@@ -582,22 +587,27 @@ describe('GrpcTransport', () => {
 
     it('rejects a certificate of the same CA for another address, unless its name is allowed', async () => {
       const span = { validFromMs: Date.now() - 1e6, validToMs: Date.now() + 1e9 };
-      const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
-      const tlsOf = (host: string): PeerTls => {
-        const { certificate, key } = issueCertificate({ subject: [['CN', host]], hosts: [host], issuer: ca, ...span });
+      const ca = await issueCertificate({ subject: [['CN', 'CA']], ...span });
+      const tlsOf = async (host: string): Promise<PeerTls> => {
+        const { certificate, key } = await issueCertificate({
+          subject: [['CN', host]],
+          hosts: [host],
+          issuer: ca,
+          ...span,
+        });
         return { ca: Buffer.from(ca.certificate), cert: Buffer.from(certificate), key: Buffer.from(key) };
       };
       const lines: string[] = [];
       const log: Log = { ...SILENT_LOG, warn: (fields) => void lines.push(JSON.stringify(fields)) };
-      await world.start(1, { security: { tls: tlsOf('app.example') } });
-      const broker = await world.start(2, { security: { tls: tlsOf('127.0.0.1') }, log });
+      await world.start(1, { security: { tls: await tlsOf('app.example') } });
+      const broker = await world.start(2, { security: { tls: await tlsOf('127.0.0.1') }, log });
       await until(() => lines.some((line) => line.includes('a certificate that is not for 127.0.0.1')));
       expect(linkHistory(broker, 1)).not.toContain('up');
       await world.kill(1);
       await world.kill(2);
       const allowedNames = ['app.example'];
-      const a = await world.start(1, { security: { tls: tlsOf('app.example'), allowedNames } });
-      const b = await world.start(2, { security: { tls: tlsOf('127.0.0.1'), allowedNames } });
+      const a = await world.start(1, { security: { tls: await tlsOf('app.example'), allowedNames } });
+      const b = await world.start(2, { security: { tls: await tlsOf('127.0.0.1'), allowedNames } });
       await until(() => bothUp(a, b));
     });
 

@@ -297,11 +297,16 @@ describe.each(['v1', 'v1alpha'])('reflection %s', (version) => {
   });
 });
 
-describe('with mutual TLS', () => {
+describe('with mutual TLS', async () => {
   const span = { validFromMs: Date.now() - 1e6, validToMs: Date.now() + 1e9 };
-  const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
-  const tlsOf = (host: string): PeerTls => {
-    const { certificate, key } = issueCertificate({ subject: [['CN', host]], hosts: [host], issuer: ca, ...span });
+  const ca = await issueCertificate({ subject: [['CN', 'CA']], ...span });
+  const tlsOf = async (host: string): Promise<PeerTls> => {
+    const { certificate, key } = await issueCertificate({
+      subject: [['CN', host]],
+      hosts: [host],
+      issuer: ca,
+      ...span,
+    });
     return { ca: Buffer.from(ca.certificate), cert: Buffer.from(certificate), key: Buffer.from(key) };
   };
   const helloOfOlderBroker = (address: HostPort, security: PeerSecurity): Promise<number | undefined> =>
@@ -320,14 +325,16 @@ describe('with mutual TLS', () => {
     ['grpc-js', hello],
     ['the lean path', helloOfOlderBroker],
   ])('answers Hello over %s only for the certificate of a known broker', async (_, ask) => {
-    const { address } = await listen({ tls: tlsOf('127.0.0.1'), brokerHosts: ['broker.example'] });
-    expect(await ask(address, { tls: tlsOf('broker.example') })).toBe(7);
-    await expect(ask(address, { tls: tlsOf('app.example') })).rejects.toThrow(/certificate matches no known broker/);
+    const { address } = await listen({ tls: await tlsOf('127.0.0.1'), brokerHosts: ['broker.example'] });
+    expect(await ask(address, { tls: await tlsOf('broker.example') })).toBe(7);
+    await expect(ask(address, { tls: await tlsOf('app.example') })).rejects.toThrow(
+      /certificate matches no known broker/,
+    );
   });
 
   it('checks the name in the certificate of the server, and says that TLS was the reason', async () => {
-    const { address } = await listen({ tls: tlsOf('localhost'), brokerHosts: ['broker.example'] });
-    const security = { tls: tlsOf('broker.example') };
+    const { address } = await listen({ tls: await tlsOf('localhost'), brokerHosts: ['broker.example'] });
+    const security = { tls: await tlsOf('broker.example') };
     expect(await hello({ ...address, host: 'localhost' }, security)).toBe(7);
     await expect(hello(address, security)).rejects.toThrow(/^TLS: .*127\.0\.0\.1/);
     const check = new Promise((resolve) => endpointWith(security).check(address, 10_000, resolve));

@@ -39,9 +39,9 @@ export async function startProxiedCluster(kind: ProxyKind): Promise<ProxiedClust
   onTestFailed(() => console.error(brokers.lastOutput));
   onTestFinished(() => brokers.close());
   const [ca, keys] = [join(brokers.directory, 'ca.pem'), join(brokers.directory, 'broker.pem')];
-  const authority = new TestAuthority();
+  const authority = await TestAuthority.create();
   writeFileSync(ca, authority.certificate);
-  writeFileSync(keys, authority.keyStoreOf('broker', [HOST]));
+  writeFileSync(keys, await authority.keyStoreOf('broker', [HOST]));
   const routes = fronts.map((front, index) => ({ front, back: brokers.portOf(index + 1, 'raft') }));
   new RunningProgram(kind.program, kind.configure(brokers.directory, routes));
   await brokers.start();
