@@ -24,7 +24,7 @@ export const PROJECTS = {
     'test/simulation/**/*',
     'test/scenarios/random-cluster',
     'src/wal/{wal-damage,wal-model,damaged-frame}',
-    'src/modules/remote/backup/backup',
+    'src/modules/backup/points/backup',
     'src/modules/lake/export/{lake,table-exporter}',
     'src/raft/identity/formation',
   ],

@@ -51,8 +51,8 @@ const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
   ...Object.fromEntries(readdirSync(join(ROOT, 'src/modules')).map((name) => [name, []])),
   transactions: ['groups'],
   queues: ['groups'],
-  remote: ['transactions'],
-  restore: ['remote', 'transactions', 'groups'],
+  tier: ['bucket'],
+  backup: ['bucket', 'tier', 'transactions', 'groups'],
 };
 /** Folder of src/broker → the others that it may import. `.` stands for the files directly in src/broker. */
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
@@ -189,13 +189,15 @@ describe('source tree', () => {
     expect(brokenRules(files, 'src/modules/', MODULE_MAY_IMPORT)).toEqual([]);
   });
 
-  it.each(['src/modules/lake/export/', 'src/modules/remote/backup/'])(
+  it.each(['src/modules/lake/export/', 'src/modules/backup/points/', 'src/modules/bucket/'])(
     'keeps %s independent of the broker',
     (folder) => {
       const targets = files.filter((file) => file.path.startsWith(folder) && !isTest(file)).flatMap(importsOf);
       expect(targets).not.toEqual([]);
       expect(
-        targets.filter((target) => /^src\/(broker|raft|modules)\//.test(target) && !target.startsWith(folder)),
+        targets.filter(
+          (target) => /^src\/(broker|raft|modules(?!\/bucket))\//.test(target) && !target.startsWith(folder),
+        ),
       ).toEqual([]);
     },
   );

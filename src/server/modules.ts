@@ -1,15 +1,15 @@
 /** The capabilities of a broker, in the order in which they start. */
 
 import type { BrokerCore, BrokerModule } from '../broker/module.ts';
+import { remoteModule } from '../modules/backup/module.ts';
+import type { RemoteStorage } from '../modules/backup/remote-storage.ts';
+import { restoreModule } from '../modules/backup/restore/module.ts';
 import { groupsModule } from '../modules/groups/module.ts';
-import { jobIdsModule } from '../modules/job-ids/module.ts';
 import type { CreateExports } from '../modules/lake/module.ts';
 import { lakeModule } from '../modules/lake/module.ts';
+import { jobIdsModule } from '../modules/queues/job-ids/module.ts';
 import { queuesModule } from '../modules/queues/module.ts';
-import { remoteModule } from '../modules/remote/module.ts';
-import type { RemoteStorage } from '../modules/remote/remote-storage.ts';
-import { restoreModule } from '../modules/restore/module.ts';
-import { schedulesModule } from '../modules/schedules/module.ts';
+import { schedulesModule } from '../modules/queues/schedules/module.ts';
 import { type CreateRegistry, schemaRegistryModule } from '../modules/schema-registry/module.ts';
 import { transactionsModule } from '../modules/transactions/module.ts';
 import type { OpenStore } from '../std/object-store.ts';

@@ -2,7 +2,7 @@ import type { Canary } from './canaries.ts';
 
 const MACHINE = 'src/broker/partition/partition-state-machine.ts';
 const IDS = 'src/broker/partition/jobs/job-ids.ts';
-const PLAN = 'src/modules/schedules/plan-ticks.ts';
+const PLAN = 'src/modules/queues/schedules/plan-ticks.ts';
 
 export const JOB_ID_CANARIES: readonly Canary[] = [
   {
@@ -55,7 +55,7 @@ export const JOB_ID_CANARIES: readonly Canary[] = [
     bug: 'A new leader never removes the free ids that it has inherited',
     harness: 'story',
     story: 'freeIdsAreSwept',
-    file: 'src/modules/job-ids/module.ts',
+    file: 'src/modules/queues/job-ids/module.ts',
     find: 'hasIds(log) && log.isReady',
     replace: 'hasIds(log) && false',
   },
@@ -64,7 +64,7 @@ export const JOB_ID_CANARIES: readonly Canary[] = [
     bug: 'A new leader does not take over the schedules',
     harness: 'story',
     story: 'ticksThroughFailovers',
-    file: 'src/modules/schedules/module.ts',
+    file: 'src/modules/queues/schedules/module.ts',
     find: 'schedules.resume(cluster.partitionByGroup(id))',
     replace: 'void id',
   },
@@ -73,7 +73,7 @@ export const JOB_ID_CANARIES: readonly Canary[] = [
     bug: 'An interval catches up on all the ticks of an outage',
     harness: 'story',
     story: 'ticksAfterOutage',
-    file: 'src/modules/schedules/next-tick.ts',
+    file: 'src/modules/queues/schedules/next-tick.ts',
     find: '(Math.floor((nowMs - lastMs) / everyMs) + 1)',
     replace: '1',
   },
@@ -100,7 +100,7 @@ export const JOB_ID_CANARIES: readonly Canary[] = [
     bug: 'A leader whose clock is ahead runs ticks early',
     harness: 'story',
     story: 'ticksWithWrongLeaderClock',
-    file: 'src/modules/schedules/led-schedules.ts',
+    file: 'src/modules/queues/schedules/led-schedules.ts',
     find: 'this.#core.time.jobClockMs()',
     replace: 'this.#core.environment.clock.wallMs()',
   },

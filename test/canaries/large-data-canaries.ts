@@ -1,6 +1,6 @@
 import type { Canary } from './canaries.ts';
 
-const REPLAY = { harness: 'story', story: 'wideReplay', file: 'src/modules/remote/tier/chunk-cache.ts' } as const;
+const REPLAY = { harness: 'story', story: 'wideReplay', file: 'src/modules/tier/chunk-cache.ts' } as const;
 const COPY = { harness: 'story', story: 'interruptedCopy' } as const;
 const COMPACTION = { harness: 'story', story: 'longCompaction' } as const;
 
@@ -56,7 +56,7 @@ export const LARGE_DATA_CANARIES: readonly Canary[] = [
     bug: 'A new backup leader drops what an unfinished first backup has uploaded',
     harness: 'story',
     story: 'firstBackup',
-    file: 'src/modules/remote/backup/backup-leader.ts',
+    file: 'src/modules/backup/points/backup-leader.ts',
     find: 'return this.#stateAt(last, known);',
     replace: 'return this.#stateAt({ ...last, rows: last.rows.filter((row) => !isIncomplete(row)) }, known);',
   },
@@ -65,7 +65,7 @@ export const LARGE_DATA_CANARIES: readonly Canary[] = [
     bug: 'A replica downloads its restored records again after a crash',
     harness: 'story',
     story: 'longRestore',
-    file: 'src/modules/restore/record-copies.ts',
+    file: 'src/modules/backup/restore/record-copies.ts',
     find: "if (outcome === 'copied') this.#copied(groupId);",
     replace: "if (outcome === 'copied') this.#looking.trigger();",
   },
@@ -92,7 +92,7 @@ export const LARGE_DATA_CANARIES: readonly Canary[] = [
     bug: 'A refresh of a backup reads beyond its offset, where tombstones of values that it has kept are gone',
     harness: 'story',
     story: 'compactedDuringRefresh',
-    file: 'src/modules/remote/backup/kept-records.ts',
+    file: 'src/modules/backup/points/kept-records.ts',
     find: 'if (last.next <= offset) return',
     replace: 'return',
   },
@@ -101,7 +101,7 @@ export const LARGE_DATA_CANARIES: readonly Canary[] = [
     bug: 'A refresh of a backup copies files that are not compacted yet, and later drops the tombstones of their values',
     harness: 'story',
     story: 'refreshAtLaggingLeader',
-    file: 'src/modules/remote/backup/partition-uploads.ts',
+    file: 'src/modules/backup/points/partition-uploads.ts',
     find: 'source.filesCompacted.to >= target.to && source.filesCompacted.removeTo >= target.removeTo',
     replace: 'true',
   },
@@ -109,7 +109,7 @@ export const LARGE_DATA_CANARIES: readonly Canary[] = [
     name: 'backup-never-refreshed',
     bug: 'The backup of a compacted topic keeps an erased value until it has grown',
     harness: 'backup',
-    file: 'src/modules/remote/backup/plan-refresh.ts',
+    file: 'src/modules/backup/points/plan-refresh.ts',
     find: '!isLarge && Math.abs(nowMs - staleSinceMs) < rules.staleMs',
     replace: '!isLarge',
   },

@@ -91,7 +91,7 @@ export const QUEUE_CANARIES: readonly Canary[] = [
     bug: 'A recovery point has a record archived, but not its dead letter',
     harness: 'story',
     story: 'restoredQueue',
-    file: 'src/modules/remote/backup/backup-round.ts',
+    file: 'src/modules/backup/points/backup-round.ts',
     find: 'await this.#captureLogsAgain()',
     replace: '[]',
   },

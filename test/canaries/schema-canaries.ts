@@ -43,7 +43,7 @@ export const SCHEMA_CANARIES: readonly Canary[] = [
     bug: 'A recovery point shares the schemas of the previous point although they have changed',
     harness: 'schemas',
     requires: ['backup'],
-    file: 'src/modules/remote/backup/upload-schemas.ts',
+    file: 'src/modules/backup/points/upload-schemas.ts',
     find: 'known?.sizeBytes === content.sizeBytes && known.checksum === content.checksum &&',
     replace: 'known !== undefined &&',
   },

@@ -452,7 +452,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     bug: 'A restore aborts a committed transaction where its marker had not arrived',
     harness: 'story',
     story: 'restoredTransactions',
-    file: 'src/modules/restore/committed-transactions.ts',
+    file: 'src/modules/backup/restore/committed-transactions.ts',
     find: "status === 'committing'",
     replace: 'false',
   },

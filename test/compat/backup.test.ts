@@ -8,8 +8,8 @@ import { decodeMetadataState } from '../../src/broker/cluster/metadata/metadata-
 import { decodePartitionState } from '../../src/broker/partition/partition-checkpoint.ts';
 import { RecordBatch } from '../../src/kafka-protocol/record-batch.ts';
 import { readRecords } from '../../src/kafka-protocol/records.ts';
-import { BackupFolder, clustersIn } from '../../src/modules/remote/backup/backup-folder.ts';
-import { type Point, restoredExtents } from '../../src/modules/remote/backup/point.ts';
+import { BackupFolder, clustersIn } from '../../src/modules/bucket/backup-folder.ts';
+import { type Point, restoredExtents } from '../../src/modules/bucket/point.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { splitBatches } from '../support/partition-fixture.ts';

@@ -11,9 +11,9 @@ import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts'
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { incrementalAlterConfigsApi } from '../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
-import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
-import { pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
-import { encodePoint } from '../../src/modules/remote/backup/point.ts';
+import { BackupFolder } from '../../src/modules/bucket/backup-folder.ts';
+import { pointKey } from '../../src/modules/bucket/backup-keys.ts';
+import { encodePoint } from '../../src/modules/bucket/point.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';

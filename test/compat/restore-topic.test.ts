@@ -13,10 +13,10 @@ import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/met
 import { decodePartitionState, decodeProducers } from '../../src/broker/partition/partition-checkpoint.ts';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
 import { runCommand } from '../../src/client/admin/run-command.ts';
-import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
-import { pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
-import { encodePoint } from '../../src/modules/remote/backup/point.ts';
-import type { Hole } from '../../src/modules/restore/repair-point.ts';
+import type { Hole } from '../../src/modules/backup/restore/repair-point.ts';
+import { BackupFolder } from '../../src/modules/bucket/backup-folder.ts';
+import { pointKey } from '../../src/modules/bucket/backup-keys.ts';
+import { encodePoint } from '../../src/modules/bucket/point.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';

@@ -5,10 +5,10 @@ import { groupHandlers } from '../../src/modules/groups/handlers/group-handlers.
 import { jobsHandler } from '../../src/modules/queues/jobs/jobs-handler.ts';
 import { LetterMarker } from '../../src/modules/queues/jobs/letter-marker.ts';
 import { LedShares } from '../../src/modules/queues/led-shares.ts';
+import type { LedSchedules } from '../../src/modules/queues/schedules/led-schedules.ts';
+import { schedulesHandler } from '../../src/modules/queues/schedules/schedules-handler.ts';
 import { shareHandlers } from '../../src/modules/queues/share-handlers.ts';
 import { ShareSessions } from '../../src/modules/queues/share-sessions.ts';
-import type { LedSchedules } from '../../src/modules/schedules/led-schedules.ts';
-import { schedulesHandler } from '../../src/modules/schedules/schedules-handler.ts';
 import { initProducerIdHandler } from '../../src/modules/transactions/handlers/init-producer-id.ts';
 import { transactionHandlers } from '../../src/modules/transactions/handlers/transaction-handlers.ts';
 import { storedTime } from '../../src/std/due-time.ts';

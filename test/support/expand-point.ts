@@ -1,6 +1,6 @@
-import { copiesOfList } from '../../src/modules/remote/backup/backup-keys.ts';
-import { decodeList } from '../../src/modules/remote/backup/extent-list.ts';
-import type { Extent, Point } from '../../src/modules/remote/backup/point.ts';
+import { copiesOfList } from '../../src/modules/bucket/backup-keys.ts';
+import { decodeList } from '../../src/modules/bucket/extent-list.ts';
+import type { Extent, Point } from '../../src/modules/bucket/point.ts';
 
 /** Replaces the readable lists of a point by their extents. `objects` then has everything that the point needs. */
 export function expandPoint(point: Point, contentOf: (key: string) => Uint8Array | undefined): Point {

@@ -13,7 +13,7 @@ import {
 } from '../../src/broker/partition/tier/tiered-extent.ts';
 import type { TimestampAndOffset } from '../../src/broker/partition/timestamp-lookup.ts';
 import { findInStoredBatch } from '../../src/broker/partition/timestamp-lookup.ts';
-import { encodeTieredList } from '../../src/modules/remote/tier/tiered-list.ts';
+import { encodeTieredList } from '../../src/modules/tier/tiered-list.ts';
 import { ObjectStoreError } from '../../src/std/object-store.ts';
 import { type PartitionFixture, type StoredBatch, splitBatches } from './partition-fixture.ts';
 

@@ -1,4 +1,4 @@
-import { encodePoint, type Point } from '../../src/modules/remote/backup/point.ts';
+import { encodePoint, type Point } from '../../src/modules/bucket/point.ts';
 
 /** A recovery point that references data objects without assigning them to partitions. */
 export function pointNaming(number: number, keys: readonly string[]): Point {

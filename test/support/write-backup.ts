@@ -4,9 +4,9 @@ import { encodeMetadataState } from '../../src/broker/cluster/metadata/metadata-
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata/metadata-state-machine.ts';
 import { decodeCatchUpPiece, encodeCatchUpPosition } from '../../src/broker/partition/copy/catch-up-codec.ts';
 import { decodePartitionState } from '../../src/broker/partition/partition-checkpoint.ts';
-import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
-import { logKey, packKey, pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
-import { encodePoint, type ObjectRange, type PointRow } from '../../src/modules/remote/backup/point.ts';
+import { BackupFolder } from '../../src/modules/bucket/backup-folder.ts';
+import { logKey, packKey, pointKey } from '../../src/modules/bucket/backup-keys.ts';
+import { encodePoint, type ObjectRange, type PointRow } from '../../src/modules/bucket/point.ts';
 import type { RaftDriver } from '../../src/raft/driver/raft-driver.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';

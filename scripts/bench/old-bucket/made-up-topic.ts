@@ -9,9 +9,9 @@ import {
   tieredKey,
 } from '../../../src/broker/partition/tier/tiered-extent.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
-import { ExtentIndexWriter } from '../../../src/modules/remote/tier/extent-index.ts';
-import { TIER_RULES } from '../../../src/modules/remote/tier/tier-rules.ts';
-import { encodeTieredList } from '../../../src/modules/remote/tier/tiered-list.ts';
+import { ExtentIndexWriter } from '../../../src/modules/tier/extent-index.ts';
+import { TIER_RULES } from '../../../src/modules/tier/tier-rules.ts';
+import { encodeTieredList } from '../../../src/modules/tier/tiered-list.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import type { FakeS3, MadeUpObjects } from '../../../test/fakes/fake-s3.ts';
 

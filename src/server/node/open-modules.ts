@@ -31,7 +31,7 @@ async function openRemoteStorage(
   openStore: OpenStore,
 ): Promise<ModuleOptions['createRemoteStorage']> {
   if (url === undefined) return undefined;
-  const { RemoteStorage } = await import('../../modules/remote/remote-storage.ts');
+  const { RemoteStorage } = await import('../../modules/backup/remote-storage.ts');
   const place = await openStore(url);
   return (core) => new RemoteStorage(core, place);
 }

@@ -1,9 +1,9 @@
 import type { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
 import { GroupCoordinator } from '../../modules/groups/group-coordinator.ts';
 import type { QueuesModule } from '../../modules/queues/module.ts';
+import type { LedSchedules } from '../../modules/queues/schedules/led-schedules.ts';
+import type { SchedulesModule } from '../../modules/queues/schedules/module.ts';
 import type { SharePartition } from '../../modules/queues/share-partition.ts';
-import type { LedSchedules } from '../../modules/schedules/led-schedules.ts';
-import type { SchedulesModule } from '../../modules/schedules/module.ts';
 import { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import type { Assembly } from '../../server/assemble.ts';

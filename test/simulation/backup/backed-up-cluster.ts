@@ -3,15 +3,15 @@
  * offsets, and partition and backup leaders change. Each partition's state is kept for every index.
  */
 
-import { Backup, type BackupOptions } from '../../../src/modules/remote/backup/backup.ts';
-import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
-import type { PartitionId } from '../../../src/modules/remote/backup/backup-keys.ts';
-import type { ClusterSource } from '../../../src/modules/remote/backup/cluster-source.ts';
-import { OwnedStore } from '../../../src/modules/remote/backup/owned-store.ts';
-import { OwnerWatch } from '../../../src/modules/remote/backup/owner-watch.ts';
-import type { Owner } from '../../../src/modules/remote/backup/ownership.ts';
-import type { PartitionSource } from '../../../src/modules/remote/backup/partition-source.ts';
-import { tieredRecords } from '../../../src/modules/remote/tier/tiered-records.ts';
+import { Backup, type BackupOptions } from '../../../src/modules/backup/points/backup.ts';
+import type { ClusterSource } from '../../../src/modules/backup/points/cluster-source.ts';
+import type { PartitionSource } from '../../../src/modules/backup/points/partition-source.ts';
+import { BackupFolder } from '../../../src/modules/bucket/backup-folder.ts';
+import type { PartitionId } from '../../../src/modules/bucket/backup-keys.ts';
+import { OwnedStore } from '../../../src/modules/bucket/owned-store.ts';
+import { OwnerWatch } from '../../../src/modules/bucket/owner-watch.ts';
+import type { Owner } from '../../../src/modules/bucket/ownership.ts';
+import { tieredRecords } from '../../../src/modules/tier/tiered-records.ts';
 import type { Log } from '../../../src/std/log.ts';
 import { Pace } from '../../../src/std/pace.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';

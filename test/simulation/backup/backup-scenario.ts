@@ -5,12 +5,12 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { tieredKey } from '../../../src/broker/partition/tier/tiered-extent.ts';
-import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
-import { DATA, dataNumberOf, isTiered, TIER } from '../../../src/modules/remote/backup/backup-keys.ts';
-import { decodeList } from '../../../src/modules/remote/backup/extent-list.ts';
-import { firstOffset, type Point, type PointRow, restoredExtents } from '../../../src/modules/remote/backup/point.ts';
-import { findPointOfTopic } from '../../../src/modules/remote/backup/restorable-point.ts';
-import { newestTiered } from '../../../src/modules/remote/backup/tiered-extents.ts';
+import { findPointOfTopic } from '../../../src/modules/backup/points/restorable-point.ts';
+import { BackupFolder } from '../../../src/modules/bucket/backup-folder.ts';
+import { DATA, dataNumberOf, isTiered, TIER } from '../../../src/modules/bucket/backup-keys.ts';
+import { decodeList } from '../../../src/modules/bucket/extent-list.ts';
+import { firstOffset, type Point, type PointRow, restoredExtents } from '../../../src/modules/bucket/point.ts';
+import { newestTiered } from '../../../src/modules/bucket/tiered-extents.ts';
 import { LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { expandPoint } from '../../support/expand-point.ts';

@@ -1,11 +1,11 @@
 /** The backup of one compacted model partition, with the default interval. */
 
 import { deepEqual } from 'node:assert/strict';
-import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
-import type { BackfillRequest } from '../../../src/modules/remote/backup/backup-requests.ts';
-import { EXTENT_RULES } from '../../../src/modules/remote/backup/extent-rules.ts';
-import { type Point, type PointRow, sizeOfRecords } from '../../../src/modules/remote/backup/point.ts';
-import { POINTS_KEPT } from '../../../src/modules/remote/backup/retained-points.ts';
+import type { BackfillRequest } from '../../../src/modules/backup/points/backup-requests.ts';
+import { EXTENT_RULES } from '../../../src/modules/backup/points/extent-rules.ts';
+import { POINTS_KEPT } from '../../../src/modules/backup/points/retained-points.ts';
+import { BackupFolder } from '../../../src/modules/bucket/backup-folder.ts';
+import { type Point, type PointRow, sizeOfRecords } from '../../../src/modules/bucket/point.ts';
 import { LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { expandPoint } from '../../support/expand-point.ts';

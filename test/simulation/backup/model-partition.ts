@@ -1,7 +1,7 @@
 /** A model partition. Its records contain their offsets, and it keeps its state for every index. */
 
 import { type LogRange, TierState } from '../../../src/broker/partition/tier/tier-state.ts';
-import type { PartitionId } from '../../../src/modules/remote/backup/backup-keys.ts';
+import type { PartitionId } from '../../../src/modules/bucket/backup-keys.ts';
 import { type Compaction, compacted, NOT_COMPACTED } from './compacted-records.ts';
 
 export const CLUSTER_ID = 'Zm9yIGEgdGVzdCBvbmx5IQ';

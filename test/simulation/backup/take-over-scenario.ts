@@ -3,8 +3,8 @@
  * The old cluster must write nothing until it is reopened, possibly during that deletion.
  */
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
-import { becomeOwner, TakenOverError } from '../../../src/modules/remote/backup/ownership.ts';
+import { BackupFolder } from '../../../src/modules/bucket/backup-folder.ts';
+import { becomeOwner, TakenOverError } from '../../../src/modules/bucket/ownership.ts';
 import { callCommand } from '../../fakes/call-command.ts';
 import { HEALTHY_BUCKET, LATE_MS } from '../simulated-object-store.ts';
 import { BackedUpCluster } from './backed-up-cluster.ts';

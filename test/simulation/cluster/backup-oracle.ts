@@ -10,7 +10,6 @@ import type { RestoredTopic } from '../../../src/broker/cluster/metadata/restore
 import { isInBackup } from '../../../src/broker/config/topic-config.ts';
 import { decodePartitionState, type PartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
-import { ConsumerOffsetsExtension } from '../../../src/modules/groups/consumer-offsets-extension.ts';
 import {
   HOLDS,
   isPack,
@@ -19,7 +18,7 @@ import {
   POINTS,
   pointKey,
   pointNumberOf,
-} from '../../../src/modules/remote/backup/backup-keys.ts';
+} from '../../../src/modules/bucket/backup-keys.ts';
 import {
   decodePoint,
   firstOffset,
@@ -27,7 +26,8 @@ import {
   type Point,
   type PointRow,
   restoredExtents,
-} from '../../../src/modules/remote/backup/point.ts';
+} from '../../../src/modules/bucket/point.ts';
+import { ConsumerOffsetsExtension } from '../../../src/modules/groups/consumer-offsets-extension.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 import { FLEET_GROUP } from '../consumers/consumer-fleet.ts';

@@ -1,7 +1,7 @@
 /** Bit rot in a bucket: objects vanish, and bits flip. */
 
-import { DATA, HOLDS, TIER } from '../../../src/modules/remote/backup/backup-keys.ts';
-import { decodePoint, isPoint } from '../../../src/modules/remote/backup/point.ts';
+import { DATA, HOLDS, TIER } from '../../../src/modules/bucket/backup-keys.ts';
+import { decodePoint, isPoint } from '../../../src/modules/bucket/point.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 

@@ -9,7 +9,8 @@ import { PartitionStateMachine } from '../../../src/broker/partition/partition-s
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { JOB_HEADER } from '../../../src/kafka-protocol/job-headers.ts';
-import { HOLDS, type PartitionId, pointKey } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { topicHold } from '../../../src/modules/backup/restore/hold-names.ts';
+import { HOLDS, type PartitionId, pointKey } from '../../../src/modules/bucket/backup-keys.ts';
 import {
   decodePoint,
   firstOffset,
@@ -17,8 +18,7 @@ import {
   type Point,
   type PointRow,
   restoredExtents,
-} from '../../../src/modules/remote/backup/point.ts';
-import { topicHold } from '../../../src/modules/restore/hold-names.ts';
+} from '../../../src/modules/bucket/point.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { LEVEL } from '../../../src/std/feature-level.ts';
 import type { OffsetRange } from '../../../src/std/offset-range.ts';

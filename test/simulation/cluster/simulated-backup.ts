@@ -1,7 +1,7 @@
 /** The backup bucket of a simulated cluster, with faults. Times and sizes are scaled down to fit short runs. */
 
 import type { BrokerCore } from '../../../src/broker/module.ts';
-import { RemoteStorage } from '../../../src/modules/remote/remote-storage.ts';
+import { RemoteStorage } from '../../../src/modules/backup/remote-storage.ts';
 import type { OpenStore } from '../../../src/std/object-store.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';

@@ -15,8 +15,8 @@ import {
   tieredFolder,
   tieredKey,
 } from '../../../src/broker/partition/tier/tiered-extent.ts';
-import { tieredTopicOf } from '../../../src/modules/remote/backup/backup-keys.ts';
-import { decodeTieredList } from '../../../src/modules/remote/tier/tiered-list.ts';
+import { tieredTopicOf } from '../../../src/modules/bucket/backup-keys.ts';
+import { decodeTieredList } from '../../../src/modules/tier/tiered-list.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { eraOf } from '../../../src/std/term-era.ts';
 import { Violation } from '../raft-oracle.ts';

@@ -3,7 +3,7 @@
 import type { TopicRestoreRequest } from '../../../src/admin-api/restore.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { decodePoint, type Point, type PointRow } from '../../../src/modules/remote/backup/point.ts';
+import { decodePoint, type Point, type PointRow } from '../../../src/modules/bucket/point.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 import { confirmRetention } from '../cluster/confirm-retention.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';

@@ -1,8 +1,8 @@
 /** A topic is compacted continuously during a backup to a slow bucket. Every recovery point must be consistent. */
 
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
-import { pointNumberOf } from '../../../src/modules/remote/backup/backup-keys.ts';
-import { decodePoint, isConsistent } from '../../../src/modules/remote/backup/point.ts';
+import { pointNumberOf } from '../../../src/modules/bucket/backup-keys.ts';
+import { decodePoint, isConsistent } from '../../../src/modules/bucket/point.ts';
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';
 

@@ -3,8 +3,8 @@
  * but earlier recovery points do. They are the only copy of the lost records, so they have to stay.
  */
 
-import { isTiered } from '../../../src/modules/remote/backup/backup-keys.ts';
-import { decodePoint } from '../../../src/modules/remote/backup/point.ts';
+import { isTiered } from '../../../src/modules/bucket/backup-keys.ts';
+import { decodePoint } from '../../../src/modules/bucket/point.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 import { recover } from '../cluster/recovery-operator.ts';
 import { FAILED_UPLOADS_MS } from '../cluster/simulated-backup.ts';

@@ -8,7 +8,7 @@ import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metada
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
-import { decodePoint, encodePoint } from '../../../src/modules/remote/backup/point.ts';
+import { decodePoint, encodePoint } from '../../../src/modules/bucket/point.ts';
 import { END_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
 import { confirmRetention } from '../cluster/confirm-retention.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';

@@ -3,8 +3,8 @@
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { deleteRecordsApi } from '../../../src/kafka-protocol/messages/delete-records.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
-import { POINTS } from '../../../src/modules/remote/backup/backup-keys.ts';
-import { decodePoint } from '../../../src/modules/remote/backup/point.ts';
+import { POINTS } from '../../../src/modules/bucket/backup-keys.ts';
+import { decodePoint } from '../../../src/modules/bucket/point.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 import { splitBatches } from '../../support/partition-fixture.ts';
 import { imageOf } from '../cluster/node-image.ts';

@@ -2,7 +2,7 @@
  * Retention meets the backup. Odd seeds: it overtakes a backup whose bucket is away, and leaves more than one round can
  * upload. Even seeds: it moves the log start into a backup object that then goes missing.
  */
-import type { PointRow } from '../../../src/modules/remote/backup/point.ts';
+import type { PointRow } from '../../../src/modules/bucket/point.ts';
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster, newestPoint } from './backed-up-stage.ts';
 import type { StoryCluster } from './story-cluster.ts';

@@ -1,4 +1,4 @@
-/** The metadata about backup takeovers. See `src/modules/remote/backup/ownership.ts`. */
+/** The metadata about backup takeovers. See `src/modules/bucket/ownership.ts`. */
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { readList, writeList } from './list-codec.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { encodeTieredList } from '../../../modules/remote/tier/tiered-list.ts';
+import { encodeTieredList } from '../../../modules/tier/tiered-list.ts';
 import { decodePartitionCommand, encodeTierCommand, type TierCommand } from '../partition-command.ts';
 import { TierState } from './tier-state.ts';
 import type { HeldExtent, TieredExtent } from './tiered-extent.ts';

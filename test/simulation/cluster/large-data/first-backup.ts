@@ -1,6 +1,6 @@
 /** The backup is turned on for a topic that is many times larger than a backup object. */
-import { POINTS } from '../../../../src/modules/remote/backup/backup-keys.ts';
-import { decodePoint, firstOffset } from '../../../../src/modules/remote/backup/point.ts';
+import { POINTS } from '../../../../src/modules/bucket/backup-keys.ts';
+import { decodePoint, firstOffset } from '../../../../src/modules/bucket/point.ts';
 import type { SimulatedBucket } from '../../simulated-object-store.ts';
 import type { SimulatedBackup } from '../simulated-backup.ts';
 import { type FilledTopic, fillTopic, finishInterrupted } from './bucket-work.ts';
