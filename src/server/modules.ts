@@ -1,7 +1,7 @@
 /** The capabilities of a broker, in the order in which they start. */
 
 import type { BrokerCore, BrokerModule } from '../broker/module.ts';
-import { remoteModule } from '../modules/backup/module.ts';
+import { backupModule } from '../modules/backup/module.ts';
 import type { RemoteStorage } from '../modules/backup/remote-storage.ts';
 import { restoreModule } from '../modules/backup/restore/module.ts';
 import { groupsModule } from '../modules/groups/module.ts';
@@ -11,6 +11,7 @@ import { jobIdsModule } from '../modules/queues/job-ids/module.ts';
 import { queuesModule } from '../modules/queues/module.ts';
 import { schedulesModule } from '../modules/queues/schedules/module.ts';
 import { type CreateRegistry, schemaRegistryModule } from '../modules/schema-registry/module.ts';
+import { tierModule } from '../modules/tier/module.ts';
 import { transactionsModule } from '../modules/transactions/module.ts';
 import type { OpenStore } from '../std/object-store.ts';
 
@@ -39,6 +40,7 @@ export function createModules(
     restoreModule(core, openStore, remote, groups.coordinator),
     registry,
     lakeModule(core, createExports, { recordRefusal, registry: registry.client }),
-    remoteModule(core, openStore, remote),
+    tierModule(core, remote?.tier),
+    backupModule(core, openStore, remote),
   ];
 }
