@@ -203,7 +203,7 @@ export class Scheduler implements NewJobs {
           return offsets.size;
         },
         firstFrom: (offset) => offsets.firstFrom(offset),
-        take: (range) => core.take(range, origin),
+        take: (range) => void core.step({ kind: 'taken', range, origin }, this.#situation()),
       },
       source: new BatchSource({
         ...this.#host,

@@ -7,7 +7,7 @@ import { assert, InvariantError } from '../../../../std/assert.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
 import { SeededRandom } from '../../../../std/seeded-random.ts';
 import { NEARLY_DUE_MAX, SchedulerCore } from './scheduler-core.ts';
-import type { Job, SchedulerEffect, SchedulerEvent } from './types.ts';
+import type { Job, Origin, SchedulerEffect, SchedulerEvent } from './types.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -86,7 +86,7 @@ class World {
       for (const offset of offsetsOf(this.core.ready.queues[origin].all).slice(0, count - taken.length)) {
         const job = this.jobs[offset]!;
         assert(this.#mayStart(job), `The model does not let job ${offset} start`);
-        this.core.take(spanOf(offset), origin);
+        this.take(offset, origin);
         job.state = 'running';
         this.#settle(spanOf(offset), 'leased');
         taken.push(offset);
@@ -94,6 +94,10 @@ class World {
     }
     this.#step({ kind: 'tick' });
     return taken;
+  }
+
+  take(offset: number, origin: Origin) {
+    this.#step({ kind: 'taken', range: spanOf(offset), origin });
   }
 
   finish(chance = 1) {
@@ -485,7 +489,7 @@ test('the core stops at a job that is taken twice, or read twice', () => {
   world.add(1, () => ({}));
   world.respond();
   world.fetch(1);
-  expect(() => world.core.take(spanOf(0), 'immediate')).toThrow(InvariantError);
+  expect(() => world.take(0, 'immediate')).toThrow(InvariantError);
   const core = new SchedulerCore(
     { hasDelays: false, isOrdered: true, jobsPerBlock: 8, dueMsOf: ({ runAtMs }) => runAtMs },
     { nextOffset: 0, blocks: [], started: [], unstarted: [] },

@@ -47,6 +47,11 @@ type DelayedOrigin = Exclude<Origin, 'immediate'>;
 type NearlyDueJob = Job & DelayedJob & { readonly origin: DelayedOrigin };
 /** New records that have been read, at `readMs`, and are neither deferred nor admitted yet. */
 type Arrival = NewRecords & { readonly readMs: number };
+type PendingChange = { readonly planned: BlockChange } & (
+  | { readonly kind: 'correction' | 'promotion' }
+  /** The rest of the arrival is admitted once its other jobs are in the blocks. */
+  | { readonly kind: 'deferral'; readonly arrival: Arrival; readonly rest: readonly Job[]; readonly runAtMaxMs: number }
+);
 
 export class SchedulerCore {
   readonly #options: SchedulerOptions;
@@ -67,8 +72,8 @@ export class SchedulerCore {
   readonly #promotedReads = new Map<JobsRead, readonly DelayedJob[]>();
   /** A block's records are kept until no change is in flight, because they may call for a correction. */
   readonly #blockReads = new Map<DelayBlock, BlockRecords | 'reading'>();
-  /** The one change of the blocks that is in flight, and what follows it. */
-  #change: { readonly planned: BlockChange; readonly onEnd: (isApplied: boolean) => void } | undefined;
+  /** The one change of the blocks that is in flight. */
+  #change: PendingChange | undefined;
 
   /** These two belong to the current step. */
   #situation!: Situation;
@@ -124,12 +129,11 @@ export class SchedulerCore {
     return count;
   }
 
-  /** A fetch takes ready jobs. This decides nothing, so one tick after the whole fetch is enough. */
-  take(range: OffsetRange, origin: Origin): void {
-    this.#ready.take(range, origin);
-  }
-
   step(event: SchedulerEvent, situation: Situation): readonly SchedulerEffect[] {
+    if (event.kind === 'taken') {
+      this.#ready.take(event.range, event.origin);
+      return [];
+    }
     this.#situation = situation;
     this.#effects = [];
     this.#moveLogStart(situation.logStartOffset);
@@ -169,7 +173,7 @@ export class SchedulerCore {
     this.#blocks.moveLogStart(to);
   }
 
-  #handle(event: SchedulerEvent): void {
+  #handle(event: Exclude<SchedulerEvent, { kind: 'taken' }>): void {
     switch (event.kind) {
       case 'start':
         assert(this.#phase === 'created', 'A scheduler was started twice');
@@ -287,10 +291,7 @@ export class SchedulerCore {
     const { change, rest } = this.#blocks.planDeferral(jobs, horizon, localStartOffset);
     if (change === undefined) return this.#admitArrival(arrival, rest, runAtMaxMs);
     this.#arrival = 'deferring';
-    this.#propose(change, (isApplied) => {
-      if (isApplied) this.#admitArrival(arrival, rest, runAtMaxMs);
-      else this.#arrival = arrival;
-    });
+    this.#propose({ kind: 'deferral', planned: change, arrival, rest, runAtMaxMs });
   }
 
   #admitArrival({ jobs, to, sizeBytes }: Arrival, rest: readonly Job[], runAtMaxMs: number): void {
@@ -328,7 +329,7 @@ export class SchedulerCore {
       if (correction === undefined) continue;
       const found = correction.rescheduling.blocks[0]!.count;
       if (!isExplained(block, records)) this.#emit({ kind: 'reportMismatch', block, found });
-      this.#propose(correction, () => undefined);
+      this.#propose({ kind: 'correction', planned: correction });
     }
   }
 
@@ -347,7 +348,7 @@ export class SchedulerCore {
       canRead: (offset) => idleTiers.some((tier) => contains(tier, offset)),
       mayPass: (offset) => offset < this.#diskFrom,
     });
-    if (change !== undefined) this.#propose(change, (isApplied) => isApplied && this.#readPromoted(change.jobs));
+    if (change !== undefined) this.#propose({ kind: 'promotion', planned: change });
   }
 
   #hasRoomForPromoted(): boolean {
@@ -370,18 +371,23 @@ export class SchedulerCore {
     }
   }
 
-  #propose(planned: BlockChange, onEnd: (isApplied: boolean) => void): void {
+  #propose(change: PendingChange): void {
     assert(this.#change === undefined, 'Two changes of the blocks are in flight');
-    this.#change = { planned, onEnd };
-    this.#emit({ kind: 'reschedule', change: planned.rescheduling });
+    this.#change = change;
+    this.#emit({ kind: 'reschedule', change: change.planned.rescheduling });
   }
 
   #didReschedule(isApplied: boolean): void {
-    assert(this.#change !== undefined, 'No change of the blocks was in flight');
-    const { planned, onEnd } = this.#change;
+    const change = this.#change;
+    assert(change !== undefined, 'No change of the blocks was in flight');
     this.#change = undefined;
-    if (isApplied) this.#blocks.apply(planned);
-    onEnd(isApplied);
+    if (!isApplied) {
+      if (change.kind === 'deferral') this.#arrival = change.arrival;
+      return;
+    }
+    this.#blocks.apply(change.planned);
+    if (change.kind === 'deferral') this.#admitArrival(change.arrival, change.rest, change.runAtMaxMs);
+    if (change.kind === 'promotion') this.#readPromoted(change.planned.jobs);
   }
 
   /** Finishes the offsets of markers, aborted records, and records that compaction has removed. */

@@ -86,6 +86,8 @@ export type SchedulerEvent =
   | { readonly kind: 'start' }
   /** The situation may have changed. */
   | { readonly kind: 'tick' }
+  /** A fetch has taken ready jobs. This has no effects, so that one tick after the whole fetch is enough. */
+  | { readonly kind: 'taken'; readonly range: OffsetRange; readonly origin: Origin }
   /** No job in these ranges will run again, so their keys are free. */
   | { readonly kind: 'ended'; readonly ranges: readonly OffsetRange[] }
   /** These jobs had ended, and are now unfinished again, as if they had never started. */
