@@ -1,13 +1,12 @@
 /** Enforces the import rules of docs/architecture.md, and which files may access the machine. */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join, relative, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import * as testingLibraries from '../src/testing/thread/testing-libraries.ts';
-
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
+import { ROOT } from './support/build.ts';
+import { importsOf, isTest, type SourceFile, sourcesIn } from './support/source-tree.ts';
 
 /** Folder → the folders of src/ that it may import, besides itself. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
@@ -109,31 +108,6 @@ const MACHINE = [
   /from 'node:(fs|fs\/promises|net|tls|dns|timers|timers\/promises|http|https|worker_threads)'/,
 ];
 
-interface SourceFile {
-  readonly path: string;
-  readonly text: string;
-}
-
-function sources(): SourceFile[] {
-  return walk(join(ROOT, 'src')).map((absolute) => ({
-    path: relative(ROOT, absolute).split(sep).join('/'),
-    text: readFileSync(absolute, 'utf8'),
-  }));
-}
-
-function walk(directory: string): string[] {
-  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
-    .filter((path) => /\.tsx?$/.test(path))
-    .map((path) => join(directory, path));
-}
-
-const isTest = ({ path }: SourceFile) => path.endsWith('.test.ts') || path.endsWith('.contract.ts');
-
-function importsOf({ path, text }: SourceFile): string[] {
-  const specifiers = [...text.matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+)'/g)].map(([, specifier]) => specifier!);
-  return specifiers.map((specifier) => join(dirname(path), specifier).split(sep).join('/'));
-}
-
 type Rules = Readonly<Record<string, readonly string[]>>;
 
 /** Checks the imports between the folders of `parent`. A file without a rule is a violation, too. */
@@ -160,7 +134,7 @@ function inCircles(rules: Rules): string[] {
 }
 
 describe('source tree', () => {
-  const files = sources();
+  const files = sourcesIn('src');
 
   it('has files', () => expect(files.length).toBeGreaterThan(50));
 

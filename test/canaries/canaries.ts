@@ -1229,7 +1229,7 @@ export const CANARIES: readonly Canary[] = [
     bug: 'Doctor finds nothing while no segment reaches the bucket',
     harness: 'story',
     story: 'explainedStalls',
-    file: 'src/modules/backup/backup-findings.ts',
+    file: 'src/modules/tier/tier-findings.ts',
     find: 'tier.isBucketFull || tier.copyStalledMs > COPY_STALLED_MS_MAX',
     replace: 'tier.isBucketFull && tier.copyStalledMs < 0 * COPY_STALLED_MS_MAX',
   },

@@ -21,7 +21,7 @@ function start<Line>(
 ): RunningProgram {
   const outfile = join(cluster.directory, `${name}.mjs`);
   buildSync({
-    entryPoints: [fileURLToPath(new URL(`nestjs/${name}.ts`, import.meta.url))],
+    entryPoints: [fileURLToPath(new URL(`nestjs/${name}`, import.meta.url))],
     outfile,
     tsconfigRaw: { compilerOptions: { experimentalDecorators: true } },
   });
@@ -48,11 +48,11 @@ describe.each([
     const emitted: number[] = [];
     const handled = new Set<number>();
     const partitions = new Set<number>();
-    start<{ id: number; partition: number }>(cluster, preload, 'billing', ({ id, partition }) => {
+    start<{ id: number; partition: number }>(cluster, preload, 'billing.ts', ({ id, partition }) => {
       handled.add(id);
       partitions.add(partition);
     });
-    const shop = start<number[]>(cluster, preload, 'shop', (ids) => emitted.push(...ids));
+    const shop = start<number[]>(cluster, preload, 'shop.ts', (ids) => emitted.push(...ids));
     const untilMoreEmitted = async (): Promise<void> => {
       const enough = emitted.length + EVENTS_PER_STEP;
       await expect.poll(() => emitted.length, PATIENTLY).toBeGreaterThan(enough);

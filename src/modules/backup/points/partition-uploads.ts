@@ -9,7 +9,7 @@ import type { BackupFolder } from '../../bucket/backup-folder.ts';
 import { nameOf, type PartitionId } from '../../bucket/backup-keys.ts';
 import type { Extent, ObjectRange } from '../../bucket/point.ts';
 import type { CompactedLog } from '../../bucket/row-compaction.ts';
-import type { TieredRecords } from '../../bucket/tiered-extents.ts';
+import type { TieredObjects, TieredRecords } from '../../bucket/tiered-extents.ts';
 import {
   type BackfillRequest,
   type BackfillResponse,
@@ -17,7 +17,6 @@ import {
   type CaptureRequest,
   type CaptureResponse,
   ROLLED_BACK,
-  type TieredObjects,
   type UploadedPartition,
   type UploadRequest,
   type UploadResponse,
