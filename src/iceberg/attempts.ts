@@ -1,4 +1,5 @@
 /** Retries until a deadline, with exponential backoff and jitter. */
+import { backoffMs, withJitter } from '../std/backoff.ts';
 import type { Environment } from '../std/environment.ts';
 import { sleep } from '../std/sleep.ts';
 import { TableError } from './table-error.ts';
@@ -31,7 +32,7 @@ export class Attempts {
   /** Waits for the next attempt. Returns false if there is no time for one. */
   async next(): Promise<boolean> {
     const { clock, timers, random } = this.#environment;
-    const pauseMs = Math.min(PAUSE_MIN_MS * 2 ** this.#count++, PAUSE_MAX_MS) * (0.5 + random.next() / 2);
+    const pauseMs = withJitter(backoffMs(PAUSE_MIN_MS, this.#count++, PAUSE_MAX_MS), random);
     if (clock.monotonicMs() + pauseMs >= this.#endMs) return false;
     await sleep(timers, pauseMs);
     return true;

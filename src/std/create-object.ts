@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from './backoff.ts';
 import type { Environment } from './environment.ts';
 import { type ObjectStore, ObjectStoreError } from './object-store.ts';
 import { sleep } from './sleep.ts';
@@ -17,8 +18,7 @@ export async function createObject(
     } catch (error) {
       const isPassing = error instanceof ObjectStoreError && error.kind === 'unavailable';
       if (!isPassing || attempt === ATTEMPTS) throw error;
-      const pauseMs = PAUSE_MS * 2 ** attempt * (0.5 + random.next() / 2);
-      await sleep(timers, pauseMs);
+      await sleep(timers, withJitter(backoffMs(PAUSE_MS, attempt), random));
     }
   }
 }

@@ -3,7 +3,7 @@ import { ObjectStoreError, READ_BYTES_MAX } from '../../std/object-store.ts';
 import { type Deadline, withDeadline } from '../http/deadline.ts';
 import { exchange, type HttpAnswer, originOf } from '../http/http-exchange.ts';
 import { HttpRoutes } from '../http/http-routes.ts';
-import { retryPauseMs } from '../http/retry-pause.ts';
+import { withRetries } from '../http/with-retries.ts';
 import { withoutSecrets } from '../s3/credentials.ts';
 import { DEFAULT_LIMITS, type S3Limits } from '../s3/s3-client.ts';
 import { UntrustedServerError } from '../tls/untrusted-server-error.ts';
@@ -35,28 +35,26 @@ export class CloudClient {
   }
 
   async #retry<T>(what: string, work: (attempt: Attempt) => Promise<T>, deadline: Deadline): Promise<T> {
-    const { attemptsMax, retryMs } = this.#limits;
     const tokenAfter = (refused?: Token): Promise<Token> => deadline.limit(this.#tokens(refused), 'credentials');
     let token = await tokenAfter();
     let mayRenew = true;
-    for (let attempt = 1; ; attempt++) {
+    const renew = async (error: unknown): Promise<boolean> => {
+      if (!mayRenew || !isUnauthenticated(error)) return false;
+      mayRenew = false;
+      const refused = token;
+      token = await tokenAfter(refused);
+      return token !== refused;
+    };
+    return withRetries(this.#limits, deadline, async (attempt) => {
       try {
-        return await work({ secret: token.secret, send: (request) => this.#send(request, deadline) });
-      } catch (error) {
-        if (error instanceof ObjectStoreError) throw error;
-        const failure = toStoreError(what, error, token, attempt);
-        if (attempt === attemptsMax || deadline.isOver) throw failure;
-        if (mayRenew && isUnauthenticated(error)) {
-          mayRenew = false;
-          const refused = token;
-          token = await tokenAfter(refused);
-          if (token !== refused) continue;
-        }
-        if (failure.kind !== 'unavailable') throw failure;
-        await deadline.pause(retryPauseMs(retryMs, attempt, error instanceof StatusError ? error.headers : {}));
-        if (deadline.isOver) throw failure;
+        return { value: await work({ secret: token.secret, send: (request) => this.#send(request, deadline) }) };
+      } catch (cause) {
+        if (cause instanceof ObjectStoreError) throw cause;
+        const error = toStoreError(what, cause, token, attempt);
+        const headers = cause instanceof StatusError ? cause.headers : {};
+        return { error, headers, isTransient: error.kind === 'unavailable', mend: () => renew(cause) };
       }
-    }
+    });
   }
 
   async #send({ method, url, headers = {}, body = [] }: CloudRequest, deadline: Deadline): Promise<HttpAnswer> {

@@ -1,11 +1,12 @@
 /** Signs, sends and retries requests to one bucket. An {@link S3Error} reports the last failure, without secrets. */
+import type { IncomingHttpHeaders } from 'node:http';
 import type { SecureContext } from 'node:tls';
 import { messageOf } from '../../std/message-of.ts';
 import { ObjectStoreError, type ObjectStoreErrorKind, READ_BYTES_MAX } from '../../std/object-store.ts';
 import type { Deadline } from '../http/deadline.ts';
 import { exchange, type HttpAnswer, type HttpRequest } from '../http/http-exchange.ts';
 import { HttpRoutes } from '../http/http-routes.ts';
-import { retryPauseMs } from '../http/retry-pause.ts';
+import { type RetryLimits, withRetries } from '../http/with-retries.ts';
 import { nodeClock } from '../node-time.ts';
 import { UntrustedServerError } from '../tls/untrusted-server-error.ts';
 import { type BucketAddress, type BucketLocation, bucketAddress } from './bucket-address.ts';
@@ -24,14 +25,11 @@ export interface S3Settings extends BucketLocation {
   readonly limits?: Partial<S3Limits> | undefined;
 }
 
-export interface S3Limits {
+export interface S3Limits extends RetryLimits {
   /** The socket inactivity timeout of an attempt. */
   readonly idleMs: number;
   /** The timeout of a whole call, extended by two seconds per MiB transferred. */
   readonly callMs: number;
-  readonly attemptsMax: number;
-  /** The mean backoff before the first retry. It doubles each time. */
-  readonly retryMs: number;
   readonly connectionsMax: number;
   /** Larger objects use multipart upload. */
   readonly singleBytesMax: number;
@@ -143,37 +141,30 @@ export class S3Client {
   }
 
   async send(request: S3Request, deadline: Deadline): Promise<S3Answer> {
-    const { attemptsMax, retryMs } = this.limits;
     const payloadHash = this.#address.origin.protocol === 'https:' ? 'UNSIGNED-PAYLOAD' : await hashOf(request.body);
     let credentials = await this.#credentials(deadline);
     let mayGuess = request.method === 'HEAD';
-    for (let attempt = 1; ; attempt++) {
+    const mend = async ({ status, code }: Problem, headers: IncomingHttpHeaders): Promise<boolean> => {
+      // A HEAD response has no body to report clock skew or an expired token.
+      const isUnexplained = mayGuess && (status === 400 || status === 403);
+      if ((isUnexplained || code === 'RequestTimeTooSkewed') && this.#setClock(headers)) return true;
+      if (!isUnexplained && !STALE_CREDENTIALS.includes(code)) return false;
+      mayGuess = false;
+      const refused = credentials;
+      credentials = await this.#credentials(deadline, refused);
+      return credentials !== refused;
+    };
+    return withRetries<S3Answer>(this.limits, deadline, async (attempt) => {
       const answer = await this.#attempt(request, { payloadHash, credentials, deadline, attempt });
-      if ('body' in answer && isSettled(request, answer)) return { ...answer, attempts: attempt };
-      const problem = 'body' in answer ? readProblem(answer) : answer;
+      if ('body' in answer && isSettled(request, answer)) return { value: { ...answer, attempts: attempt } };
+      const [problem, headers] = 'body' in answer ? [readProblem(answer), answer.headers] : [answer, {}];
       const isTransient =
         TRANSIENT_STATUSES.includes(problem.status) ||
         TRANSIENT_CODES.includes(problem.code) ||
         isForeign(request, problem);
-      if (attempt < attemptsMax && !deadline.isOver) {
-        // A HEAD response has no body to report clock skew or an expired token.
-        const isUnexplained = mayGuess && (problem.status === 400 || problem.status === 403);
-        const maySkew = isUnexplained || problem.code === 'RequestTimeTooSkewed';
-        if (maySkew && 'body' in answer && this.#setClock(answer)) continue;
-        if (isUnexplained || STALE_CREDENTIALS.includes(problem.code)) {
-          mayGuess = false;
-          const others = await this.#credentials(deadline, credentials);
-          const areNew = others !== credentials;
-          credentials = others;
-          if (areNew) continue;
-        }
-        if (isTransient) {
-          await deadline.pause(retryPauseMs(retryMs, attempt, 'body' in answer ? answer.headers : {}));
-          if (!deadline.isOver) continue;
-        }
-      }
-      throw this.#toError(request, problem, { credentials, attempt, isTransient });
-    }
+      const error = this.#toError(request, problem, { credentials, attempt, isTransient });
+      return { error, isTransient, headers, mend: () => mend(problem, headers) };
+    });
   }
 
   async #attempt(
@@ -240,7 +231,7 @@ export class S3Client {
   }
 
   /** Adopts the store's clock. Returns false if the offset is unknown or barely changed. */
-  #setClock({ headers }: HttpAnswer): boolean {
+  #setClock(headers: IncomingHttpHeaders): boolean {
     const aheadMs = Date.parse(headers.date ?? '') - nodeClock.wallMs();
     if (Number.isNaN(aheadMs) || Math.abs(aheadMs - this.#aheadMs) < 60_000) return false;
     this.#aheadMs = aheadMs;

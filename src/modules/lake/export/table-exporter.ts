@@ -15,6 +15,7 @@ import type {
   VerifiedPartition,
 } from '../../../admin-api/lake.ts';
 import { TableError } from '../../../iceberg/table-error.ts';
+import { backoffMs } from '../../../std/backoff.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import type { TimerHandle, Timers } from '../../../std/environment.ts';
 import { messageOf } from '../../../std/message-of.ts';
@@ -84,8 +85,8 @@ export class TableExporter {
       const count = this.counters.rejects;
       if (count > this.#rejected.count) this.#rejected = { count, lastMs: beganMs + tookMs };
       if (outcome === 'more') continue;
-      const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** this.#failures);
-      await this.#pause(outcome === 'failed' ? backoffMs : Math.max(0, settings().commitIntervalMs - tookMs));
+      const retryMs = backoffMs(BACKOFF_MS_MIN, this.#failures, BACKOFF_MS_MAX);
+      await this.#pause(outcome === 'failed' ? retryMs : Math.max(0, settings().commitIntervalMs - tookMs));
     }
     await this.#turn.run(async () => this.#endRun());
   }
