@@ -66,23 +66,7 @@ async function withDelayed(cluster: BenchCluster, delayed: number, immediate: nu
   };
 }
 
-/** Ordered jobs with different keys become due a second after they are added, while their worker is stopped. */
-export async function measureDueBacklog(cluster: BenchCluster, { jobs }: QueueBenchOptions): Promise<void> {
-  const target = { brokers: cluster.bootstrap, topic: 'jobs' };
-  const queue = await openQueue(target);
-  await queue.add({ value: VALUE });
-  await drainRate({ ...target, group: 'workers', orderByKey: true }, 1);
-  await addJobs(queue, jobs, (at) => ({ key: `${at}`.padStart(36, 'k'), value: 'x', delayMs: 1000 }));
-  await queue.close();
-  await sleep(FIXED_DELAY_MS);
-  const leaderId = await leaderOf(cluster, target.topic);
-  for (const id of cluster.ids)
-    console.log(
-      `${id === leaderId ? 'The leader' : 'A follower'} has ${Math.round(await heapMb(cluster, id))} MB of heap`,
-    );
-}
-
-export async function leaderOf({ endpoints }: BenchCluster, topic: string): Promise<number> {
+async function leaderOf({ endpoints }: BenchCluster, topic: string): Promise<number> {
   const { topics } = await withClient({ bootstrapServer: endpoints, timeout: 60 }, (client) =>
     client.metadata([topic]),
   );

@@ -1,6 +1,5 @@
 /** Adds and works off jobs for the queue benchmarks, with the built `flotilla/queue`. */
 import { createRequire } from 'node:module';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type * as Queue from '../../src/queue/queue.d.cts';
 import { builtFile } from '../../test/support/build.ts';
 import { until } from '../../test/support/until.ts';
@@ -11,7 +10,7 @@ export const VALUE = 'x'.repeat(200);
 export const BATCH_JOBS = 1000;
 export const { openQueue, startWorker } = createRequire(import.meta.url)(builtFile('queue.cjs')) as typeof Queue;
 
-type Numeric = 'rounds' | 'seconds' | 'jobs' | 'keys' | 'processes' | 'delayed' | 'rate' | 'lead' | 'limited' | 'port';
+type Numeric = 'rounds' | 'seconds' | 'jobs' | 'keys' | 'delayed' | 'rate' | 'lead' | 'port';
 export type QueueBenchOptions = Readonly<Record<Numeric, number> & { main: string; baseline?: string }>;
 
 export async function addJobs(queue: Queue.Queue, count: number, jobAt: (index: number) => Queue.NewJob) {
@@ -19,12 +18,11 @@ export async function addJobs(queue: Queue.Queue, count: number, jobAt: (index: 
     await queue.add(Array.from({ length: Math.min(BATCH_JOBS, count - from) }, (_, at) => jobAt(from + at)));
 }
 
-/** Works off `count` jobs that take `jobMs` each. The first tenth is not measured. */
-export async function drainRate(options: Queue.WorkerOptions, count: number, jobMs = 0): Promise<Figures> {
+/** Works off `count` jobs. The first tenth is not measured. */
+export async function drainRate(options: Queue.WorkerOptions, count: number): Promise<Figures> {
   const warmUp = Math.ceil(count / 10);
   let [done, startMs, endMs] = [0, 0, 0];
   const worker = await startWorker({ ...options, concurrency: CONCURRENCY }, async () => {
-    if (jobMs > 0) await sleep(jobMs);
     if (++done === warmUp) startMs = performance.now();
     if (done === count) endMs = performance.now();
   });

@@ -1,12 +1,9 @@
 /**
- * `npx tsx scripts/bench/queue.ts bullmq|backlog|backoff`: one worker with concurrency 100 and an empty handler works off jobs
+ * `npx tsx scripts/bench/queue.ts bullmq|backlog`: one worker with concurrency 100 and an empty handler works off jobs
  * of 200 bytes. Flotilla has one partition on three brokers. Redis is one server with `appendfsync always`.
- * `crowd` starts 200 workers at once in this process, on a new group with three partitions.
- * `add` compares 100 concurrent calls of `add` with BullMQ's, `ordered` compares `orderByKey` with no order, and `baseline`
- * compares a plain topic and group with those of another build. `key-by-key` compares two ways to add ordered jobs.
- * `add-ids` is `add` with a new id for each job, and `live-ids` is in queue-ids.ts.
- * For `delayed`, `due` and `lateness`, see queue-delays.ts, and for `many-queues`, many-queues.ts.
- * `rate-limit` is in queue-limits.ts.
+ * `add` compares 100 concurrent calls of `add` with BullMQ's, and `add-ids` does so with a new id for each job.
+ * `ordered` compares `orderByKey` with no order, and `baseline` compares a plain topic and group with those of another build.
+ * For `delayed` and `lateness`, see queue-delays.ts.
  */
 
 import { execFileSync, spawn } from 'node:child_process';
@@ -18,8 +15,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
 import { withClient } from '../../src/cli/connection-options.ts';
-import { deleteGroup } from '../../src/client/admin/groups.ts';
-import { Producer } from '../../src/client/producer.ts';
 import { expectNone } from '../../src/client/request-error.ts';
 import { createTopic } from '../../src/client/topics.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
@@ -31,10 +26,7 @@ import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.
 import { type Figures, inTurns } from './in-turns.ts';
 import { HEAP_PROBE } from './live-heap.ts';
 import { rssMegabytesOf } from './machine.ts';
-import { measureManyQueues } from './many-queues.ts';
-import { againstDelayed, measureDueBacklog, measureLateness } from './queue-delays.ts';
-import { againstLiveIds } from './queue-ids.ts';
-import { measureRateLimit } from './queue-limits.ts';
+import { againstDelayed, measureLateness } from './queue-delays.ts';
 import {
   addJobs,
   BATCH_JOBS,
@@ -47,9 +39,6 @@ import {
 } from './queue-load.ts';
 
 const IN_FLIGHT = 10;
-const FAILED_JOBS = 100_000;
-const CROWD = 200;
-const TENANTS = { count: 100, jobs: 500, value: 'x'.repeat(1000), jobMs: 20 };
 const WARM_UP_MS = 2000;
 const TOOLS = join(homedir(), '.cache/flotilla-bench/bullmq');
 
@@ -58,29 +47,20 @@ const command = clusterCommand('queue')
     new Argument('<comparison>').choices([
       'bullmq',
       'backlog',
-      'backoff',
-      'crowd',
-      'many-queues',
       'add',
       'add-ids',
-      'live-ids',
       'ordered',
-      'key-by-key',
       'baseline',
       'delayed',
-      'due',
       'lateness',
-      'rate-limit',
     ]),
   )
   .option('--rounds <N>', 'runs of each side', Number, 3)
   .option('--seconds <S>', 'length of a run', Number, 4)
   .option('--jobs <N>', 'the backlog; the large one has ten times as many, and BullMQ a tenth', Number, 1_000_000)
-  .option('--processes <N>', 'for many-queues: the applications that start at once', Number, 5)
   .option('--keys <N>', 'for ordered', Number, 1000)
   .option('--baseline <FILE>', 'for baseline: the broker to compare with')
   .option('--delayed <N>', 'for delayed: the jobs that wait', Number, 10_000_000)
-  .option('--limited <N>', 'for rate-limit: the jobs', Number, 20_000)
   .option('--rate <N>', 'for lateness: the jobs that are due each second', Number, 1000)
   .option(
     '--lead <S>',
@@ -235,21 +215,6 @@ async function againstOrdered({ endpoints, bootstrap: brokers }: BenchCluster): 
   await inTurns(options.rounds, { unordered: run(false), [`in order of ${options.keys} keys`]: run(true) });
 }
 
-/** Jobs of 1 kB take 20 ms, so the rate depends on all keys running side by side. */
-async function againstKeyByKey({ bootstrap: brokers }: BenchCluster): Promise<void> {
-  const { count, jobs, value, jobMs } = TENANTS;
-  const prepare = async (topic: string, keyOf: (at: number) => number): Promise<() => Promise<Figures>> => {
-    const queue = await openQueue({ brokers, topic });
-    await addJobs(queue, count * jobs, (at) => ({ key: `tenant-${keyOf(at)}`, value }));
-    await queue.close();
-    return () => drainRate({ brokers, topic, group: `run-${groups++}`, orderByKey: true }, count * jobs, jobMs);
-  };
-  await inTurns(options.rounds, {
-    'in rotation': await prepare('rotation', (at) => at % count),
-    'key by key': await prepare('key-by-key', (at) => Math.floor(at / jobs)),
-  });
-}
-
 function againstBaseline(current: BenchCluster): Promise<void> {
   if (options.baseline === undefined) throw new Error('Name the other broker with --baseline');
   return withCluster({ main: options.baseline, port: options.port + 10 }, async (baseline) => {
@@ -262,75 +227,16 @@ function againstBaseline(current: BenchCluster): Promise<void> {
   });
 }
 
-/** Every other one of the first jobs fails, or none does. Only the later ones are measured. */
-async function againstBackoff(cluster: BenchCluster): Promise<void> {
-  const error = new Error('The service is down');
-  const run = (fails: boolean): Promise<Figures> =>
-    rateOf(options.jobs - 2 * FAILED_JOBS, (handler) =>
-      startWorker(
-        {
-          brokers: cluster.bootstrap,
-          topic: 'jobs',
-          group: `run-${groups++}`,
-          concurrency: CONCURRENCY,
-          backoffMs: 3_600_000,
-          onError() {},
-        },
-        ({ offset }) => (offset >= 2 * FAILED_JOBS ? handler() : fails && offset % 2 === 0 && Promise.reject(error)),
-      ),
-    );
-  const runAndDelete = async (fails: boolean): Promise<Figures> => {
-    const figures = await run(fails);
-    await withClient({ bootstrapServer: cluster.endpoints, timeout: 60 }, (client) =>
-      deleteGroup(client, `run-${groups - 1}`),
-    );
-    return figures;
-  };
-  await fill(cluster, options.jobs);
-  await inTurns(options.rounds, {
-    'no backoff': () => runAndDelete(false),
-    [`${FAILED_JOBS} in a backoff`]: () => runAndDelete(true),
-  });
-}
-
-/** Each worker keeps its first job, so all of them run once all jobs have started. */
-async function startCrowd({ endpoints, bootstrap: brokers }: BenchCluster): Promise<void> {
-  await withClient({ bootstrapServer: endpoints, timeout: 60 }, async (client) => {
-    await createTopic(client, 'jobs', { partitions: 3 });
-    const records = Array.from({ length: CROWD }, (_, at) => ({ timestamp: Date.now(), partition: at % 3 }));
-    await (await Producer.open(client, 'jobs')).send(records);
-  });
-  for (let round = 0; round < options.rounds; round++) {
-    const startMs = performance.now();
-    const onError = (error: Error, job?: Queue.Job): unknown => job ?? console.error(error.message);
-    const settings = { brokers, topic: 'jobs', group: `run-${round}`, backoffMs: 1000, onError };
-    const workers = await Promise.all(
-      Array.from({ length: CROWD }, () => startWorker(settings, () => new Promise(() => {}))),
-    );
-    await until(() => workers.every(({ runningJobs }) => runningJobs === 1), 60_000);
-    console.log(`${CROWD} workers ran after ${Math.round(performance.now() - startMs)} ms`);
-    await Promise.all(workers.map(({ stop }) => stop({ timeoutMs: 0 })));
-  }
-}
-
-const nodeArguments = ['delayed', 'due'].includes(command.args[0]!) ? ['--expose-gc', '--require', HEAP_PROBE] : [];
+const nodeArguments = command.args[0] === 'delayed' ? ['--expose-gc', '--require', HEAP_PROBE] : [];
 const COMPARISONS: Record<string, (cluster: BenchCluster) => Promise<void>> = {
   bullmq: (cluster) => againstBullmq(cluster, 'worker'),
   add: (cluster) => againstBullmq(cluster, 'add'),
   'add-ids': (cluster) => againstBullmq(cluster, 'add-ids'),
-  'live-ids': (plain) =>
-    withCluster({ ...options, port: options.port + 10 }, (withIds) => againstLiveIds(plain, withIds, options)),
   ordered: againstOrdered,
-  'key-by-key': againstKeyByKey,
   baseline: againstBaseline,
   delayed: (empty) =>
     withCluster({ ...options, nodeArguments, port: options.port + 10 }, (full) => againstDelayed(empty, full, options)),
-  due: (cluster) => measureDueBacklog(cluster, options),
   lateness: (cluster) => measureLateness(cluster, options),
-  'rate-limit': (cluster) => measureRateLimit(cluster, options),
   backlog: againstLargerBacklog,
-  backoff: againstBackoff,
-  crowd: startCrowd,
 };
-if (command.args[0] === 'many-queues') await measureManyQueues((work) => withCluster(options, work), options);
-else await withCluster({ ...options, nodeArguments }, COMPARISONS[command.args[0]!]!);
+await withCluster({ ...options, nodeArguments }, COMPARISONS[command.args[0]!]!);
