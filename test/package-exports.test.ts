@@ -156,7 +156,7 @@ describe('the bill of materials', () => {
     expect(others).toEqual(['@node-rs/crc32', '@toondepauw/node-zstd', 'kafkajs']);
   });
 
-  it("has only libraries that are installed with the package, but for the exceptions in the manual", () => {
+  it('has only libraries that are installed with the package, but for the exceptions in the manual', () => {
     const declared = PRODUCTION.map((path) => `${path.split('node_modules/').at(-1)}@${packages[path].version}`);
     const undeclared = components().filter(({ name, version }) => !declared.includes(`${name}@${version}`));
     const outsideAwsSdk = undeclared.filter((each) => bundlesOf(each).join() !== 'aws-sdk.cjs');
