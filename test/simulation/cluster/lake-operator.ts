@@ -23,6 +23,7 @@ export class LakeOperator {
   readonly #catalog: Catalog;
   readonly #log: (line: string) => void;
   replayed = 0;
+  #calls = 0;
 
   constructor(client: VirtualClient, { catalog, log }: { catalog: Catalog; log: (line: string) => void }) {
     this.#client = client;
@@ -101,11 +102,15 @@ export class LakeOperator {
   async #ask<Result>(command: string, topic: string): Promise<Result | undefined> {
     const exporter = RoutedConnection.toLeader(this.#client, topic, 0);
     const connection = await exporter.get();
-    const request = { command, topic, options: Buffer.from('{}') };
-    const answer = await connection?.request(lakeApi, 0, request, TIMEOUT_MS).catch(() => undefined);
-    if (answer?.errorCode === ErrorCode.NONE) {
+    // An identical request would join an earlier run, which may have begun before a column was fixed.
+    const request = { command, topic, options: Buffer.from(JSON.stringify({ call: this.#calls++ })) };
+    const poll = () => connection?.request(lakeApi, 0, request, TIMEOUT_MS).catch(() => undefined);
+    let answer = await poll();
+    for (; answer?.errorCode === ErrorCode.NONE; answer = await poll()) {
+      const result = JSON.parse(Buffer.from(answer.result).toString());
+      if (result.isDone === false) continue;
       exporter.close();
-      return JSON.parse(Buffer.from(answer.result).toString()) as Result;
+      return result as Result;
     }
     exporter.lose();
     this.#log(`${command} of ${topic}: ${answer === undefined ? 'no answer' : answer.errorMessage}`);
