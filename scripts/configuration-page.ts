@@ -81,7 +81,7 @@ configs and those of dead letters stay, on topics, groups and the cluster. Reset
 
 Flotilla accepts every topic config of Kafka 4.3, with every value that Kafka accepts. Setting any other name fails with
 INVALID_CONFIG, but deleting it is allowed. A value that has no effect in Flotilla is still stored, and the broker log
-and \`flotilla configs describe\` point it out. Most such values need [feature level](upgrades.md#feature-levels) 10.
+and \`flotilla configs describe\` point it out.
 
 | config | falls back to | allowed | meaning |
 |---|---|---|---|
@@ -89,8 +89,7 @@ ${topicRows.join('\n')}
 
 ## Group configs
 
-Set a group's configs with \`flotilla configs set --group GROUP\` or \`kafka-configs.sh --entity-type groups\`. They need
-[feature level](upgrades.md#feature-levels) 13. Those for dead letters and backoff need 15, and order by key needs 16.
+Set a group's configs with \`flotilla configs set --group GROUP\` or \`kafka-configs.sh --entity-type groups\`.
 \`consumer.*\` applies to groups with \`group.protocol=consumer\` from each member's next heartbeat, and the others
 apply to [share groups](queues.md). The group need not exist, and its configs stay when it is deleted.
 At most ${CONFIGURED_GROUPS_MAX.toLocaleString('en')} groups can have configs.

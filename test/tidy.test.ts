@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { FLOOR_LEVEL, LEVEL } from '../src/std/feature-level.ts';
 import { ROOT } from './support/build.ts';
 import { importsOf, isTest, sourcesIn } from './support/source-tree.ts';
 
@@ -25,6 +26,32 @@ test('each script and each helper of the tests is imported, or something names i
     commands.includes(path) || all.some((other) => other.path !== path && other.text.includes(basename(path)));
   const unused = tools.filter((file) => !isTest(file) && !imported.has(file.path) && !isNamed(file.path));
   expect(unused.map(({ path }) => path)).toEqual([]);
+});
+
+/** The formats of stored data have a history, and so does the changelog. */
+const mayLookBack = (path: string) => /\/migrations\/|-format\.md$/.test(path);
+const manual = [
+  ...sourcesIn('docs', /\.md$/),
+  ...['README.md', 'CONTRIBUTING.md'].map((path) => ({ path, text: read(path) })),
+];
+
+function linesWith(pattern: RegExp, isOld: (found: string) => boolean): string[] {
+  return [...product, ...manual]
+    .filter(({ path }) => !mayLookBack(path))
+    .flatMap(({ path, text }) =>
+      [...text.matchAll(pattern)].filter(([, found]) => isOld(found!)).map(([all]) => `${path}: ${all}`),
+    );
+}
+
+test('only the migrations and the pages on formats name a feature level below the floor', () => {
+  const level = /(?:feature[ -]?level(?:\]\(\S+\))?|\b(?:below|from|at) level)\s*(?:[<>=:]+\s*)?(\d+)\b/gi;
+  expect(linesWith(level, (found) => Number(found) < FLOOR_LEVEL)).toEqual([]);
+  expect(Math.min(...Object.values(LEVEL))).toBeGreaterThan(FLOOR_LEVEL);
+});
+
+test('only the changelog and the pages on formats name a release before the latest', () => {
+  const releases = [...read('CHANGELOG.md').matchAll(/^## (\d\S+)$/gm)].map(([, version]) => version);
+  expect(linesWith(/(?<![\w.@])(0\.\d+\.\d+)(?!\.?\d)/g, (found) => releases.indexOf(found) > 0)).toEqual([]);
 });
 
 test('modules import only the listed files of the broker, and the list has no others', () => {

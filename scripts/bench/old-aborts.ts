@@ -20,28 +20,26 @@ function usedBytes(): number {
   return heapUsed + arrayBuffers;
 }
 
-function afterOneYear(cache: PromiseCache<BlockLink, AbortBlock> | undefined): AbortedTransactions {
+function afterOneYear(cache: PromiseCache<BlockLink, AbortBlock>): AbortedTransactions {
   const aborted = new AbortedTransactions();
   for (let minute = 1; minute <= MINUTES; minute++) {
     const lastOffset = minute * RECORDS_A_MINUTE;
     aborted.add({ producerId: 1_000, firstOffset: lastOffset - 500, lastOffset });
-    const block = cache && aborted.moveToLog(lastOffset, WORK_SIZES.abortsPerBlock);
-    if (block !== undefined) void cache?.get(aborted.links.at(-1)!, async () => block);
+    const block = aborted.moveToLog(lastOffset, WORK_SIZES.abortsPerBlock);
+    if (block !== undefined) void cache.get(aborted.links.at(-1)!, async () => block);
   }
   return aborted;
 }
 
 const kept: unknown[] = [];
-for (const level of [17, 16]) {
-  const before = usedBytes();
-  const cache = level === 17 ? new PromiseCache<BlockLink, AbortBlock>(ABORT_BLOCKS_MAX) : undefined;
-  const writer = new ByteWriter();
-  for (let partition = 0; partition < PARTITIONS; partition++) {
-    const aborted = await Promise.resolve(afterOneYear(cache));
-    if (partition === 0) aborted.encode(writer);
-    kept.push(cache, aborted);
-  }
-  const megabytes = ((usedBytes() - before) / 1e6).toFixed(0);
-  const stateBytes = Buffer.concat(writer.finish()).length;
-  console.log(`Feature level ${level}: ${megabytes} MB of heap and buffers, ${stateBytes} bytes in each state`);
+const before = usedBytes();
+const cache = new PromiseCache<BlockLink, AbortBlock>(ABORT_BLOCKS_MAX);
+const writer = new ByteWriter();
+for (let partition = 0; partition < PARTITIONS; partition++) {
+  const aborted = await Promise.resolve(afterOneYear(cache));
+  if (partition === 0) aborted.encode(writer);
+  kept.push(cache, aborted);
 }
+const megabytes = ((usedBytes() - before) / 1e6).toFixed(0);
+const stateBytes = Buffer.concat(writer.finish()).length;
+console.log(`${megabytes} MB of heap and buffers, ${stateBytes} bytes in each state`);

@@ -56,10 +56,10 @@ export interface BackupStatus {
   readonly point: PointFacts | undefined;
   readonly oldest: PointTime | undefined;
   readonly behind: InPartitions<{ readonly completeUntilMs: number; readonly reason: string }>;
-  /** Older records that are not uploaded yet. `bytes` is an estimate, and older brokers do not send it. */
-  readonly incomplete: InPartitions<{ readonly from: number; readonly to: number; readonly bytes?: number }>;
-  /** Partitions that lost their majority for good. Older brokers do not send it. */
-  readonly lost?: InPartitions;
+  /** Older records that are not uploaded yet. `bytes` is an estimate. */
+  readonly incomplete: InPartitions<{ readonly from: number; readonly to: number; readonly bytes: number }>;
+  /** Partitions that lost their majority for good. */
+  readonly lost: InPartitions;
   /** The number of partitions whose older records are being uploaded. */
   readonly uploading: number | undefined;
   readonly problem: { readonly message: string; readonly sinceMs: number } | undefined;

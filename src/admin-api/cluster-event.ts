@@ -38,7 +38,7 @@ export interface CatchUp extends NamedGroup {
   readonly entriesBehind: number;
   /** Where the follower gets files instead of entries: how much of them it was sent so far. */
   readonly copiedBytes: number | undefined;
-  /** How much of them is left. Older brokers do not say. */
+  /** How much of them is left. */
   readonly uncopiedBytes?: number | undefined;
 }
 

@@ -42,7 +42,6 @@ export interface HttpStatus {
 
 export interface BrokerStatus extends HttpStatus {
   readonly brokers: readonly RegisteredBroker[];
-  /** Older brokers do not send it. */
   readonly load?: BrokerLoad;
 }
 

@@ -12,7 +12,6 @@ export interface Finding {
   readonly remedy: string;
   /** The kind of long work, such as `copying` or `compacting`. Its progress is the cause. */
   readonly activity?: string;
-  // Older brokers omit the following fields, except for the broker of `broker-away`.
   /** The broker that the finding is about, if it is about one. */
   readonly broker?: number;
   /** The group that the finding is about, if it is about one. */

@@ -49,8 +49,8 @@ export interface Export
   extends Omit<ExportStatus, 'next'>,
     Readonly<Record<'rows' | 'bytes' | 'rejects' | 'commits' | 'lostRecords', number>> {
   readonly next: Readonly<Record<string, number>>;
-  /** The newest first. Older brokers omit them. */
-  readonly lastCommits?: readonly ExportCommit[];
+  /** The newest first. */
+  readonly lastCommits: readonly ExportCommit[];
 }
 
 export interface ExportCommit {
@@ -75,14 +75,13 @@ export interface ExportStatus {
   readonly lagMs: number;
   /** The table has everything acknowledged before this time. Undefined before the first commit. */
   readonly completeUntilMs: number | undefined;
-  // Older brokers omit the following fields.
   /** The rows in the files of the dead-letter table. */
-  readonly deadLetters?: number;
+  readonly deadLetters: number;
   /** This exporter has rejected a record within the last hour. */
-  readonly isRejecting?: boolean;
+  readonly isRejecting: boolean;
   /** JSON fields that are not exported, because their columns were dropped. */
-  readonly omittedFields?: readonly string[];
-  readonly splitFields?: readonly SplitField[];
+  readonly omittedFields: readonly string[];
+  readonly splitFields: readonly SplitField[];
   /** The topic's `iceberg.mode`, if the table was created with the other one. */
   readonly ignoredMode?: string | undefined;
 }
@@ -136,7 +135,7 @@ export interface VerifiedPartition {
   readonly rows: number;
   readonly rejects: number;
   readonly lost: number;
-  /** Offsets without a record to export: markers, aborted and compacted records. Older brokers do not send it. */
+  /** Offsets without a record to export: markers, aborted and compacted records. */
   readonly empty: number;
   /** Records whose rows or rejects were deleted by other engines. */
   readonly deleted: number;

@@ -62,8 +62,8 @@ export interface RecoveryPlan {
   readonly metadata: GroupRecovery | null;
   /** All that have no leader. */
   readonly partitions: readonly PartitionRecovery[];
-  /** Whether the retention of topics is paused after this recovery. Older brokers do not send it. */
-  readonly isRetentionPaused?: boolean;
+  /** Whether the retention of topics is paused after this recovery. */
+  readonly isRetentionPaused: boolean;
 }
 
 export interface GroupRecovery {

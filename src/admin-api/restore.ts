@@ -67,8 +67,8 @@ interface Source {
 /** `isRepeat`: an earlier command began this restore. */
 type Found<Details> = Source & {
   readonly isDone: true;
-  /** Whether retention waits for a confirmation after this restore. Older brokers do not send it. */
-  readonly isRetentionPaused?: boolean;
+  /** Whether retention waits for a confirmation after this restore. */
+  readonly isRetentionPaused: boolean;
 } & ({ readonly isRepeat: true } | Details);
 
 interface Content {
@@ -84,8 +84,7 @@ interface ClusterContent extends Content {
   /** The recovery point is consistent. */
   readonly isEven: boolean;
   readonly topics: number;
-  /** Older brokers do not send it. */
-  readonly ownUsers?: readonly string[];
+  readonly ownUsers: readonly string[];
   readonly passedOver: PartialPoint | undefined;
 }
 
@@ -95,12 +94,10 @@ interface TopicContent extends Content {
   readonly behind: number;
   /** The cluster has transactions, and the point lacks records of the topic or of their coordinators. */
   readonly mayTearTransactions: boolean;
-  /** An earlier point that is consistent for the topic, if this one is partial. Older brokers do not send it. */
+  /** An earlier point that is consistent for the topic, if this one is partial. */
   readonly consistentPoint?: Omit<Source, 'clusterId'> | undefined;
   readonly configsLeftOut: readonly { readonly name: string; readonly reason: string }[];
-  /** Older brokers do not send it. */
-  readonly configsAdded?: readonly { readonly name: string; readonly value: string }[];
-  /** Older brokers do not send it. */
+  readonly configsAdded: readonly { readonly name: string; readonly value: string }[];
   readonly schemas?: RestoredSchemas;
   /** Absent in a dry run, with `omitsGroups`, and below feature level 18. */
   readonly groups?: CopiedGroups | undefined;
@@ -127,7 +124,6 @@ export interface NamedHole {
   /** A coordinator's partition has nothing but its state, such as the offsets of its groups. */
   readonly isStateLost: boolean;
   readonly problem: string;
-  /** Older brokers do not send it. */
   readonly unknownOutcomes?: readonly UnknownOutcome[] | undefined;
 }
 
@@ -159,7 +155,6 @@ export interface Left {
   /** Those of them that serve already, and read from the backup what they lack. */
   readonly copying?: number;
   readonly problem?: string | undefined;
-  /** Older brokers do not send it. */
   readonly stalled?: readonly StalledReplica[] | undefined;
 }
 

@@ -1,10 +1,8 @@
 /** The operand of the commands that act on one broker, or on all brokers of a host. */
 import type { Command } from 'commander';
 import { brokerHosts } from '../client/admin/broker-hosts.ts';
-import { readFeatureLevel } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { shellWords } from '../std/command-text.ts';
-import { LEVEL, needsLevel } from '../std/feature-level.ts';
 import { type ConnectionOptions, withClient } from './connection-options.ts';
 import { wholeNumber } from './option-values.ts';
 
@@ -38,8 +36,6 @@ function oneBroker(id: number): BrokerOrHost {
 }
 
 export async function wholeHost(client: KafkaClient, host: string): Promise<BrokerOrHost> {
-  const { before: level } = await readFeatureLevel(client);
-  if (level < LEVEL.hosts) throw new Error(needsLevel('--host', LEVEL.hosts, level));
   const hosts = await brokerHosts(client);
   const ids = [...hosts.keys()].filter((id) => hosts.get(id) === host).sort((a, b) => a - b);
   if (ids.length > 0) return { ids, host, name: `Host ${host}`, words: shellWords(['--host', host]).join(' ') };

@@ -1,7 +1,7 @@
 import { flotillaCommand } from '../std/command-text.ts';
 import { LEVEL } from '../std/feature-level.ts';
 import { describeConfigs } from './configs.ts';
-import { readFeatureLevel } from './feature-level.ts';
+import { OWN_BROKERS, readFeatureLevel } from './feature-level.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { unlessRejected } from './request-error.ts';
 
@@ -35,15 +35,11 @@ export async function whyNoDelays(
   if (configs === undefined) return `A delayed job needs the permission DescribeConfigs on topic ${topic}`;
   const mode = delayModeIn(configs);
   if (mode === 'true') return undefined;
-  const tooOld = `This cluster would ignore the delay, which needs Flotilla at feature level ${LEVEL.delayedJobs}`;
-  if (!configs.has(DELAYS)) return tooOld;
+  if (!configs.has(DELAYS)) return `This cluster would ignore the delay, which needs ${OWN_BROKERS}`;
   if (isCompacted(configs))
     return `Topic ${topic} is compacted, and would ignore the delay. Use a topic with cleanup.policy=delete`;
-  const level = await readLevel();
-  if (mode === 'auto' && level >= LEVEL.keptJobs) return undefined;
-  const enable = alterCommand(topic, `${DELAYS}=true`);
-  if (level < LEVEL.delayedJobs) return `${tooOld}. Run flotilla cluster raise, and then ${enable}`;
-  return `Topic ${topic} would ignore the delay. Run ${enable}`;
+  if (mode === 'auto' && (await readLevel()) >= LEVEL.keptJobs) return undefined;
+  return `Topic ${topic} would ignore the delay. Run ${alterCommand(topic, `${DELAYS}=true`)}`;
 }
 
 function isCompacted(configs: ReadonlyMap<string, string | null>): boolean {

@@ -3,9 +3,12 @@ import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode, errorName } from '../kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { updateFeaturesApi } from '../kafka-protocol/messages/update-features.ts';
+import { FLOOR_LEVEL } from '../std/feature-level.ts';
 import type { KafkaClient } from './kafka-client.ts';
 
 const FEATURE = 'flotilla.level';
+/** The brokers that serve Flotilla's own requests as this version sends them. */
+export const OWN_BROKERS = `Flotilla at feature level ${FLOOR_LEVEL} or higher`;
 export const SOFTWARE = { clientSoftwareName: 'flotilla', clientSoftwareVersion: '1' };
 
 export interface FeatureLevels {
@@ -19,7 +22,6 @@ export async function raiseFeatureLevel(client: KafkaClient): Promise<FeatureLev
   const { before, highest } = await readFeatureLevel(client);
   if (before >= highest) return { before, now: before };
   const featureUpdates = [{ feature: FEATURE, maxVersionLevel: highest }];
-  // Send it to any broker, which forwards it. The controller may be too old to support this API.
   const { results, errorCode, errorMessage } = await client.ask({
     api: updateFeaturesApi,
     body: { featureUpdates },
@@ -29,9 +31,18 @@ export async function raiseFeatureLevel(client: KafkaClient): Promise<FeatureLev
   return { before, now: before, refusal: outcome.errorMessage ?? errorName(outcome.errorCode) };
 }
 
-/** Both are 1 for a broker of the first release, and for one that is not Flotilla. */
+/** Both are 1 for a broker that is not Flotilla. */
 export async function readFeatureLevel(client: KafkaClient): Promise<{ before: number; highest: number }> {
   return featureLevelsIn(await client.ask({ api: apiVersionsApi, body: SOFTWARE }));
+}
+
+/** Other brokers than {@link OWN_BROKERS} close the connection on our own requests, or skip parts of them. */
+export function isFlotilla(versions: DecodedResponseOf<typeof apiVersionsApi>): boolean {
+  return featureLevelsIn(versions).highest >= FLOOR_LEVEL;
+}
+
+export async function speaksToFlotilla(client: KafkaClient): Promise<boolean> {
+  return isFlotilla(await client.ask({ api: apiVersionsApi, body: SOFTWARE }));
 }
 
 export function featureLevelsIn({ supportedFeatures, finalizedFeatures }: DecodedResponseOf<typeof apiVersionsApi>) {

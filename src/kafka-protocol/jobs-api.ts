@@ -1,6 +1,6 @@
 /**
  * Flotilla's own API for the single jobs of a share group, which the leader of their partition serves. ApiVersions
- * omits it, and older brokers close the connection, so clients first check for feature level 17.
+ * omits it, and Kafka closes the connection, so clients first check that the broker is Flotilla.
  */
 import { crc32c } from '../std/crc32c.ts';
 import { type DecodedResponseOf, defineApi, type RequestOf } from './api.ts';

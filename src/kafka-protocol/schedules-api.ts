@@ -1,6 +1,6 @@
 /**
  * Flotilla's own API for repeating jobs. It goes to the leader of the topic's partition 0, which has the schedules.
- * Brokers below feature level 17 may close the connection.
+ * Kafka closes the connection.
  */
 import { defineApi, type RequestOf, type ResponseOf } from './api.ts';
 import { array, bool, bytes, int8, int16, int32, int64, string, struct, text } from './schema.ts';

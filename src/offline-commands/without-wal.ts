@@ -6,7 +6,6 @@ import { META_FILE, Store, storedIdentity } from '../raft/identity/store.ts';
 import { isSegment, WAL_FOLDER } from '../raft/identity/wal-directory.ts';
 import { brokerId } from '../std/brands.ts';
 import { flotillaCommand } from '../std/command-text.ts';
-import { LEVEL } from '../std/feature-level.ts';
 import { moveAside, type Say } from './move-aside.ts';
 import type { StoppedBroker } from './stopped-brokers.ts';
 
@@ -43,7 +42,7 @@ export async function salvageBrokers(
     const found = await salvageDirectory(disk, { isDryRun: true });
     if (found === undefined) {
       throw new Error(
-        `${directory} has no copy of the cluster metadata, so broker ${id} cannot start from it. A broker keeps one from feature level ${LEVEL.checkpointCopy}, with wal.dir or after a graceful stop. To copy the records into a running cluster: ${flotillaCommand('recover', '--from-files', directory)}`,
+        `${directory} has no copy of the cluster metadata, so broker ${id} cannot start from it. A broker keeps one with wal.dir or after a graceful stop. To copy the records into a running cluster: ${flotillaCommand('recover', '--from-files', directory)}`,
       );
     }
     planned.push({ salvaged: { broker: id, directory, ...found }, disk, wals });

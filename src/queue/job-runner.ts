@@ -173,9 +173,7 @@ export class JobRunner {
     if (lock.outcome === 'reject' || (isAttempt && job.isLastAttempt)) this.#host.reportFailure(error, job, 'given-up');
     else this.#host.reportFailure(error, job, isAttempt ? 'failed' : 'postponed');
     if (lock.failure.delayMs >= 0 && !lock.isLease)
-      this.#host.report(
-        new Error('A RetryJobError is an ordinary failure here. It needs Flotilla at feature level 16'),
-      );
+      this.#host.report(new Error('A RetryJobError is an ordinary failure here. It needs Flotilla'));
   }
 }
 

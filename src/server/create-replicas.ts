@@ -13,7 +13,6 @@ import { RaftDriver } from '../raft/driver/raft-driver.ts';
 import { DirectoryError } from '../raft/identity/identity-error.ts';
 import { refusedStoreMessage } from '../raft/identity/store.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
-import { releasedEntryBytesMax } from '../std/size-limits.ts';
 import { COMMIT, VERSION } from '../std/version.ts';
 import type { Member } from './membership.ts';
 import type { StartContext } from './start-context.ts';
@@ -57,7 +56,7 @@ export function createReplicas(
     timers,
     random,
     log,
-    acceptPeer: (peer) => refuseStore(stateMachine.image, peer, (broker) => driver.liveStoreOf(broker)),
+    acceptPeer: (peer) => refuseStore(stateMachine, peer, (broker) => driver.liveStoreOf(broker)),
     refuseRollback: (peer) => walMarker.refuseRollback(peer),
     ownStoreIsStale: (reason) => {
       membership.condemn(reason).then(() => fail(new StoreError(refusedStoreMessage(reason), 'replace')), fail);
@@ -89,8 +88,7 @@ export function createReplicas(
     storeId: store.storeId,
     featureLevel: highestFeatureLevel,
     clientAddresses: config.advertised,
-    clusterLevel: () => stateMachine.image.featureLevel,
-    refreshClusterLevel: refresh,
+    holdsGroups: true,
     clock,
     timers,
     random,
@@ -115,10 +113,12 @@ export function createReplicas(
       livenessTimeoutMs: config['raft.liveness.timeout.ms'],
       flushWaitMaxMs: config['raft.disk.stall.limit.ms'],
       replicaLagTimeMaxMs: config['replica.lag.time.max.ms'],
-      releasedEntryBytesMax: releasedEntryBytesMax(config['wal.segment.bytes']),
       groupProposedBytesMax: config['raft.group.max.uncommitted.bytes'],
       brokerProposedBytesMax: config['raft.max.uncommitted.bytes'],
     },
+  });
+  stateMachine.onImageChanged(() => {
+    if (!stateMachine.isBelowFloor) driver.releaseGroups();
   });
   const copier: CheckpointCopier = new CheckpointCopier({
     disk: rawDisk,

@@ -2,7 +2,6 @@
 
 import type { Cluster } from '../broker/cluster/cluster.ts';
 import type { ClusterController } from '../broker/cluster/controller/cluster-controller.ts';
-import { securityLevelRefusal } from '../broker/cluster/controller/level-refusals.ts';
 import { MetadataFreshness } from '../broker/cluster/metadata/metadata-freshness.ts';
 import type { ClientListener } from '../broker/network/client-listener.ts';
 import { firstUsersOf } from '../broker/network/sasl-servers.ts';
@@ -38,7 +37,7 @@ export async function untilMetadataIsCurrent(
         `No client is served before a controller confirms the users and ACLs. Start brokers ${ids.join(', ')}. If their data is lost for good, restart this broker with recovery.lost.directory.ids=${directories.join(',')}`,
       );
     }
-    const hasUsers = image.security.secret !== undefined || securityLevelRefusal(image) !== undefined;
+    const hasUsers = image.security.secret !== undefined;
     if (isCurrent && (hasUsers || !needsFirstUsers)) return;
     await sleep(timers, RETRY_MS);
   }

@@ -70,6 +70,7 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
   shutdown.first(() => introduction.stop());
   partitions.start();
   const recovery = new Recovery({
+    brokerId: id,
     raft: driver,
     stateMachine,
     changes: services.controller.changes,

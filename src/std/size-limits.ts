@@ -17,8 +17,3 @@ export const COMMAND_OVERHEAD_BYTES_MAX = 64;
 
 /** Payload of the largest entry of a log. */
 export const ENTRY_BYTES_MAX = BATCH_BYTES_MAX + COMMAND_OVERHEAD_BYTES_MAX;
-
-/** The same for a broker of the first release: a quarter of a segment, minus the entry header. */
-export function releasedEntryBytesMax(walSegmentBytes: number): number {
-  return walSegmentBytes / 4 - 24;
-}

@@ -35,8 +35,6 @@ export interface TableSettings extends SchemaSettings {
   /** The levels of the namespace, if given, and then the name. */
   readonly table?: readonly string[] | undefined;
   readonly mode: TableMode;
-  /** A table that is created now gets Debezium's types and replaceable columns, which every broker knows. */
-  readonly hasNewDefaults?: boolean;
   /** Includes {@link partitionField}. */
   readonly declared?: readonly DeclaredColumn[] | undefined;
   readonly partitionSpec: PartitionSpec;

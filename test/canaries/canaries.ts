@@ -11,6 +11,7 @@ import { CONFIG_CANARIES } from './config-canaries.ts';
 import { CONNECTION_CANARIES } from './connection-canaries.ts';
 import { DEAD_JOB_CANARIES } from './dead-job-canaries.ts';
 import { FETCH_CANARIES } from './fetch-canaries.ts';
+import { FLOOR_CANARIES } from './floor-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { GROUP_LIMIT_CANARIES } from './group-limit-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
@@ -1882,4 +1883,5 @@ export const CANARIES: readonly Canary[] = [
   ...LARGE_DATA_CANARIES,
   ...LIST_CANARIES,
   ...VOLUME_CANARIES,
+  ...FLOOR_CANARIES,
 ];

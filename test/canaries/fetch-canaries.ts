@@ -101,15 +101,6 @@ export const FETCH_CANARIES: readonly Canary[] = [
     replace: '',
   },
   {
-    name: 'older-follower-preferred',
-    bug: 'During an upgrade, a leader sends consumers to a broker that does not serve as a follower',
-    harness: 'story',
-    story: 'laggingRack',
-    file: SELECTOR,
-    find: '>= LEVEL.consumerGroups',
-    replace: '>= 0',
-  },
-  {
     name: 'follower-serves-outside-isr',
     bug: 'A follower keeps its consumers after it has left the ISR (KAFKA-14372)',
     harness: 'story',

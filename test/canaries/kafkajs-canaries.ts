@@ -262,8 +262,8 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'failingHomes',
     file: 'src/broker/gateway/gateway.ts',
-    find: 'const usesHomes = this.#hasHomes &&',
-    replace: 'const usesHomes = false &&',
+    find: 'const usesHomes = ',
+    replace: 'const usesHomes = false && ',
   },
   {
     name: 'redirect-to-sleeping-fetcher',

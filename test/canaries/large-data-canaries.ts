@@ -25,8 +25,8 @@ export const LARGE_DATA_CANARIES: readonly Canary[] = [
     bug: 'A snapshot transfer starts over when its follower restarts',
     ...COPY,
     file: 'src/broker/partition/copy/partial-copy.ts',
-    find: 'if (!this.#resources.savesCopies()) return;',
-    replace: 'return;',
+    find: 'async save(): Promise<void> {',
+    replace: 'async save(): Promise<void> { return;',
   },
   {
     name: 'passes-not-saved',

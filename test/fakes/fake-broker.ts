@@ -45,7 +45,7 @@ import {
   replicaId,
   term,
 } from '../../src/std/brands.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { SimulatedTime } from '../simulation/simulated-clock.ts';
@@ -248,7 +248,7 @@ export class FakeBroker {
   onRefresh: () => void = () => {};
   createOutcome: Outcome = { errorCode: ErrorCode.NONE, errorMessage: null };
   readonly created: NewTopic[] = [];
-  featureLevel = 1;
+  featureLevel = FLOOR_LEVEL;
   /** The outcome of cluster-wide changes. */
   clusterOutcome: Outcome = { errorCode: ErrorCode.NONE, errorMessage: null };
   readonly raises: { level: number; validateOnly: boolean }[] = [];

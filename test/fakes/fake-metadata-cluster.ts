@@ -15,7 +15,7 @@ import type { BootstrapUser } from '../../src/broker/security/sasl/bootstrap-use
 import type { Member } from '../../src/raft/core/types.ts';
 import { assert } from '../../src/std/assert.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID, replicaId } from '../../src/std/brands.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { type SimulatedMachineTime, SimulatedTime } from '../simulation/simulated-clock.ts';
@@ -139,7 +139,9 @@ export class FakeMetadataCluster {
 
   /** Upgrades the broker to this version without downtime. */
   upgrade(id: number): void {
-    this.broker(id).raft.highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
+    const { raft, stateMachine } = this.broker(id);
+    raft.highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
+    Object.assign(stateMachine, { floorLevel: FLOOR_LEVEL });
   }
 
   async register(broker: FakeBroker): Promise<void> {
@@ -157,6 +159,7 @@ export class FakeMetadataCluster {
     const machine = this.time.machine();
     const disk = new SimulatedDisk(this.time).mount();
     const stateMachine = new MetadataStateMachine({ clusterId: 'fake', disk, timers: this.time });
+    Object.assign(stateMachine, { floorLevel: Math.min(FLOOR_LEVEL, raft.highestFeatureLevel) });
     this.#stateMachines.set(id, stateMachine);
     const failures: unknown[] = [];
     const endpoints: BrokerEndpoints = {

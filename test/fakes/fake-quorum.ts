@@ -2,7 +2,6 @@
 import type { QuorumReporterOptions } from '../../src/broker/cluster/controller/quorum-reporter.ts';
 import type { RaftGroup, RaftGroups } from '../../src/raft/raft-group.ts';
 import { brokerId, METADATA_GROUP_ID, replicaId } from '../../src/std/brands.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 
 export function fakeQuorum(): QuorumReporterOptions['raft'] {
   const services = new Map<string, Parameters<RaftGroups['serve']>[1]>();
@@ -19,7 +18,6 @@ export function fakeQuorum(): QuorumReporterOptions['raft'] {
   return {
     get: (groupId) => (groupId === METADATA_GROUP_ID ? group : undefined),
     followersOf: () => [],
-    featureLevelOf: () => HIGHEST_FEATURE_LEVEL,
     serve: (service, handler) => void services.set(service, handler),
     request: (_to, service, payload) => services.get(service)!(own.brokerId, payload),
   };

@@ -46,7 +46,6 @@ export function fakeTransactions({
   const coordinator: Partial<TransactionCoordinator> = {
     config: CONFIG,
     definition: { keyType: 1, right: TRANSACTIONAL_ID.describe } as CoordinatorDefinition,
-    isEnabled: true,
     connections: new ConnectionOrder(true, clock),
     groupConnections: new ConnectionOrder(true, clock),
     takenOverMs: () => undefined,

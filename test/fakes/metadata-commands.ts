@@ -4,8 +4,9 @@ import { applyMetadataCommand } from '../../src/broker/cluster/metadata/apply-me
 import type { MetadataCommand } from '../../src/broker/cluster/metadata/metadata-command.ts';
 import { MetadataState } from '../../src/broker/cluster/metadata/metadata-state.ts';
 import { encodeMetadataState } from '../../src/broker/cluster/metadata/metadata-state-codec.ts';
+import { hasAt } from '../../src/broker/cluster/migrations/earlier-levels.ts';
 import { type BrokerId, brokerId, groupId, logIndex, replicaId, term } from '../../src/std/brands.ts';
-import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../src/std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 
 const topicIds = Array.from({ length: 8 }, (_, i) => Buffer.alloc(16, i + 1).toString('base64url'));
 const arbitraryTopicId = fc.constantFrom(...topicIds);
@@ -249,20 +250,21 @@ export const arbitraryHistory: fc.Arbitrary<MetadataCommand[]> = fc
     ...withoutUnplanned(commands),
   ]);
 
-/** The feature level that introduced each command. */
-const SINCE: { readonly [Kind in MetadataCommand['kind']]?: number } = {
-  restoreCluster: LEVEL.restore,
-  restoreTopic: LEVEL.topicRestore,
-  alterAcls: LEVEL.security,
-  alterQuotas: LEVEL.security,
-  alterScramCredentials: LEVEL.security,
-  foundSecurity: LEVEL.security,
+/** The part of the state that each command needs. */
+const NEEDS: { readonly [Kind in MetadataCommand['kind']]?: Parameters<typeof hasAt>[1] } = {
+  restoreCluster: 'restore',
+  restoreTopic: 'topicRestore',
+  alterAcls: 'security',
+  alterQuotas: 'security',
+  alterScramCredentials: 'security',
+  foundSecurity: 'security',
 };
 
 function withoutUnplanned(commands: readonly MetadataCommand[]): MetadataCommand[] {
   let level = 1;
   return commands.filter((command) => {
     if (command.kind === 'featureLevel') level = Math.max(level, command.level);
-    return (SINCE[command.kind] ?? 1) <= level;
+    const part = NEEDS[command.kind];
+    return part === undefined || hasAt(level, part);
   });
 }

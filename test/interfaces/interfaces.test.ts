@@ -2,14 +2,24 @@
  * No public name in released.json may disappear. Metric labels are checked on running brokers, in
  * test/compat/metrics.test.ts.
  */
+import { readdirSync, readFileSync } from 'node:fs';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { DAMAGE_EVENTS, RECOVERY_EVENTS } from '../simulation/cluster/coverage.ts';
 import { ScriptCluster } from '../support/script-cluster.ts';
-import { type Interfaces, listInterfaces, METRIC_LABELS, namesMissingIn, RELEASED } from './interfaces.ts';
+import {
+  type Interfaces,
+  listInterfaces,
+  METRIC_LABELS,
+  messagesFile,
+  namesMissingIn,
+  RELEASED,
+} from './interfaces.ts';
+import { RELEASED_TYPES } from './released-types.ts';
 
 let now: Interfaces;
+let messages: Interfaces;
 beforeAll(async () => {
-  now = await listInterfaces();
+  ({ names: now, messages } = await listInterfaces());
 }, 120_000);
 
 test('every released name is still there', () => {
@@ -18,6 +28,10 @@ test('every released name is still there', () => {
 
 test('every name is in released.json: `npm run interfaces` adds new ones', () => {
   expect(namesMissingIn(RELEASED, now)).toEqual([]);
+});
+
+test.each(readdirSync(RELEASED_TYPES))('the messages still have every field that the brokers of %s use', (version) => {
+  expect(namesMissingIn(messages, JSON.parse(readFileSync(messagesFile(version), 'utf8')))).toEqual([]);
 });
 
 test('brokers log the events that the simulation looks for', () => {

@@ -1,6 +1,7 @@
-/** The public interfaces, as lists of names. released.json has those that must stay. */
+/** The interfaces, as lists of names. released.json has the public ones that must stay. */
 
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { LIMITS } from '../../scripts/limits-page.ts';
 import { METRICS } from '../../scripts/metrics-page.ts';
@@ -19,6 +20,7 @@ import { createProgram } from '../../src/cli/program.ts';
 import { recordToJson } from '../../src/client/consumer/record-to-json.ts';
 import { commandsOf, wordsOf } from './command-line.ts';
 import { JsonKeys } from './json-keys.ts';
+import { RELEASED_TYPES } from './released-types.ts';
 import { matchesIn, valuesOfField } from './source-files.ts';
 
 const ADMIN_APIS: Record<string, Record<string, AdminCommand>> = {
@@ -37,9 +39,14 @@ export const RELEASED_FILE = new URL('released.json', import.meta.url);
 export const RELEASED = JSON.parse(readFileSync(RELEASED_FILE, 'utf8')) as Interfaces;
 /** Only a running broker shows which metric has which label: test/compat/metrics.test.ts checks this list. */
 export const METRIC_LABELS = 'labels of metrics';
-export const PEER_SERVICES = 'services between brokers';
+const PEER_SERVICES = 'services between brokers';
 
-export async function listInterfaces(): Promise<Interfaces> {
+export function messagesFile(version: string): string {
+  return join(RELEASED_TYPES, version, 'messages.json');
+}
+
+/** `messages` go between brokers, and from our tools to them. They need to suit only the latest release. */
+export async function listInterfaces(): Promise<{ names: Interfaces; messages: Interfaces }> {
   const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as Record<
     'bin' | 'scripts' | 'exports',
     Record<string, unknown>
@@ -47,7 +54,7 @@ export async function listInterfaces(): Promise<Interfaces> {
   const json = new JsonKeys();
   const keysOfLocal = (words: readonly string[]): string[] => json.ofFile(`src/local/${words.at(-1)}.ts`);
   try {
-    const lists: Record<string, readonly string[]> = {
+    const names: Interfaces = {
       'broker properties': Object.keys(BROKER_PROPERTIES),
       'topic configs': Object.keys(TOPIC_CONFIGS),
       programs: Object.keys(manifest.bin),
@@ -83,19 +90,20 @@ export async function listInterfaces(): Promise<Interfaces> {
       ),
       ...commandLists('./cluster.sh', createClusterSh(), keysOfLocal),
     };
+    const messages: Record<string, readonly string[]> = {};
     for (const [api, commands] of Object.entries(ADMIN_APIS)) {
-      lists[`${api} requests`] = Object.values(commands).flatMap(({ name, needs, options }) => [
+      messages[`${api} requests`] = Object.values(commands).flatMap(({ name, needs, options }) => [
         `${name} needs ${needs}`,
         ...Object.keys(options).map((option) => `${name} ${option}`),
       ]);
-      lists[`results of ${api} requests`] = json.ofResults(`src/admin-api/${api}.ts`);
+      messages[`results of ${api} requests`] = json.ofResults(`src/admin-api/${api}.ts`);
     }
     const services = json.ofPeerServices();
-    lists[PEER_SERVICES] = [...services.keys()];
-    lists[`JSON of ${PEER_SERVICES}`] = [...services].flatMap(([name, keys]) =>
+    messages[PEER_SERVICES] = [...services.keys()];
+    messages[`JSON of ${PEER_SERVICES}`] = [...services].flatMap(([name, keys]) =>
       leavesOf(keys).map((key) => `${name} ${key}`),
     );
-    return lists;
+    return { names, messages };
   } finally {
     json.close();
   }

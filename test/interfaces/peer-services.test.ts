@@ -3,7 +3,7 @@
  * bytes: during an upgrade, the other end still uses them. released.json has the JSON keys that no example shows.
  */
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { MEASURE_NETWORK } from '../../src/broker/bandwidth/network-comparison.ts';
 import type { Codec, PeerService } from '../../src/broker/calls/peer-service.ts';
 import { CHANGE, READ_INDEX } from '../../src/broker/cluster/controller/change-client.ts';
@@ -37,7 +37,7 @@ import { ABORT } from '../../src/modules/transactions/forced-aborts.ts';
 import * as orphans from '../../src/modules/transactions/orphaned-transactions.ts';
 import { END, HOLD, JOIN, RELEASE } from '../../src/modules/transactions/transaction-messages.ts';
 import * as brands from '../../src/std/brands.ts';
-import { PEER_SERVICES, RELEASED } from './interfaces.ts';
+import { JsonKeys } from './json-keys.ts';
 
 /** A value, and its JSON text or its bytes in hex. */
 type Golden<Value> = readonly [value: NoInfer<Value>, wire: string];
@@ -109,7 +109,10 @@ golden(
   [{ index: 9, topicIds: ['t'], timeoutMs: 100 }, '{"index":9,"topicIds":["t"],"timeoutMs":100}'],
   [{ isMet: true }, '{"isMet":true}'],
 );
-golden(MEMBERSHIP, EMPTY, [{ membership, brokers: [2] }, `{"membership":${MEMBERS},"brokers":[2]}`]);
+golden(MEMBERSHIP, EMPTY, [
+  { membership, brokers: [2], hosts: [] },
+  `{"membership":${MEMBERS},"brokers":[2],"hosts":[]}`,
+]);
 golden(REACH, [{ brokers: [brokerId] }, '{"brokers":[2]}'], [{ brokers: [] }, '{"brokers":[]}']);
 golden(QUORUM, EMPTY, [
   { report: { leader: brokerId, term, commitIndex: 9, voters: [], observers: [] } },
@@ -140,8 +143,12 @@ golden(
   SURVEY,
   [{ groupIds: [group] }, '{"groupIds":[7]}'],
   [
-    { storeId: 's', replicas: [{ kind: 'busy', groupId: group, endOffset: 9, stableOffset: 5, lastWriteMs: null }] },
-    '{"storeId":"s","replicas":[{"kind":"busy","groupId":7,"endOffset":9,"stableOffset":5,"lastWriteMs":null}]}',
+    {
+      storeId: 's',
+      metadataIndex: 3,
+      replicas: [{ kind: 'busy', groupId: group, endOffset: 9, stableOffset: 5, lastWriteMs: null }],
+    },
+    '{"storeId":"s","metadataIndex":3,"replicas":[{"kind":"busy","groupId":7,"endOffset":9,"stableOffset":5,"lastWriteMs":null}]}',
   ],
 );
 golden(
@@ -206,8 +213,8 @@ golden(
 golden(
   BACKUP_SERVICES.upload,
   [
-    { round: 'r', partitions: [{ topicId: 't', partition: 2, from: 5, level: 0 }] },
-    '{"round":"r","partitions":[{"topicId":"t","partition":2,"from":5,"level":0}]}',
+    { round: 'r', partitions: [{ topicId: 't', partition: 2, from: 5, level: 0, newestTiered: '' }] },
+    '{"round":"r","partitions":[{"topicId":"t","partition":2,"from":5,"level":0,"newestTiered":""}]}',
   ],
   [{ objects: [['k', 9]], partitions: [{ extents: [] }] }, '{"objects":[["k",9]],"partitions":[{"extents":[]}]}'],
 );
@@ -361,9 +368,10 @@ golden(
   [{ errorCode: 0, errorMessage: null }, '{"errorCode":0,"errorMessage":null}'],
 );
 
-// interfaces.test.ts compares the released names with the declarations in the source.
 test('every service has one golden request and response', () => {
-  expect(covered.toSorted()).toEqual(RELEASED[PEER_SERVICES]);
+  const source = new JsonKeys();
+  onTestFinished(() => source.close());
+  expect(covered.toSorted()).toEqual([...source.ofPeerServices().keys()].sort());
 });
 
 test('a replica that lacks a range responds with a status alone', () => {

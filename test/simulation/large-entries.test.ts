@@ -11,14 +11,9 @@ const KIB = 1024;
 const MESSAGE_BYTES_MAX = 1_200 * KIB;
 const ENTRY_BYTES_MAX = 3_000 * KIB;
 const WAL = { segmentBytes: 256 * KIB, bytesLimit: 8_192 * KIB, cacheBytes: 256 * KIB };
-/** The largest entry that the first release accepts with this WAL. */
-const RELEASED_BYTES_MAX = 64 * KIB - 24;
-const CONFIG = { entryBytesMax: ENTRY_BYTES_MAX, releasedEntryBytesMax: RELEASED_BYTES_MAX };
+const CONFIG = { entryBytesMax: ENTRY_BYTES_MAX };
 
-async function cluster(
-  seed: number,
-  options: Pick<SmallClusterSizes, 'wal' | 'old' | 'clusterLevel' | 'refreshClusterLevel'> = {},
-) {
+async function cluster(seed: number, options: Pick<SmallClusterSizes, 'wal'> = {}) {
   const sizes = { wal: WAL, messageBytesMax: MESSAGE_BYTES_MAX, ...options };
   const made = await smallCluster(seed, 1, CONFIG, undefined, undefined, sizes);
   const { time, brokers } = made;
@@ -74,31 +69,11 @@ describe('Entries around the limits', () => {
     for (const broker of brokers) broker.start();
     await time.runUntilTrue(() => counts().every((count) => count === 1), 60_000);
   });
-
-  it('keep the size limit of the first release at its feature level', async () => {
-    const { time, propose, counts } = await cluster(2, { clusterLevel: () => 1 });
-    expect(await propose(RELEASED_BYTES_MAX)).toBe('applied');
-    expect(await propose(RELEASED_BYTES_MAX + 1)).toBe('tooLarge');
-    await time.runFor(1_000);
-    expect(counts()).toEqual([1, 1, 1]);
-  });
-
-  it('are not rejected permanently by a broker with a stale feature level', async () => {
-    let level = 1;
-    const refreshClusterLevel = (): Promise<boolean> => {
-      level = 2;
-      return Promise.resolve(true);
-    };
-    const { propose } = await cluster(3, { clusterLevel: () => level, refreshClusterLevel });
-    expect(await propose(RELEASED_BYTES_MAX + 1)).toBe('notReady');
-    expect(await propose(RELEASED_BYTES_MAX + 1)).toBe('applied');
-    expect(await propose(ENTRY_BYTES_MAX + 1)).toBe('tooLarge');
-  });
 });
 
 describe('Requests between brokers', () => {
   it('and their responses may be as large as an entry, and fail with a clear error above that', async () => {
-    const { time, brokers } = await cluster(4, { old: new Set([brokerId(3)]) });
+    const { time, brokers } = await cluster(4);
     for (const { driver } of brokers) driver!.serve('double', async (_, payload) => Buffer.concat([payload, payload]));
     const ask = (to: number, bytes: number): Promise<number | string> =>
       time.settle(
@@ -113,9 +88,6 @@ describe('Requests between brokers', () => {
     }
     expect(await ask(2, 2_000 * KIB)).toMatch(/no room for a response of \d+ bytes/);
     expect(await ask(2, 4_000 * KIB)).toMatch(/no room for a request of \d+ bytes/);
-    expect(await ask(3, 500 * KIB)).toBe(1_000 * KIB);
-    expect(await ask(3, 700 * KIB)).toBe(1_400 * KIB);
-    expect(await ask(3, 1_400 * KIB)).toMatch(/no room for a request of \d+ bytes/);
     expect(brokers.map(({ driver }) => driver!.metrics.linksLost)).toEqual([0, 0, 0]);
   });
 });

@@ -44,7 +44,6 @@ export function observedPartitions(
       damaged(Number(directory.slice(directory.lastIndexOf('.') + 1)) as ReplicaId, error),
     whenCopied: (done) => done(),
     deletions: { writeSoon() {}, async write() {} },
-    savesCopies: () => true,
     catchUpFreeBytesMin: 0,
     tailBytesMax: 64 * 1024,
     filesMax: 4,

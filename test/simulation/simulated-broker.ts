@@ -8,7 +8,7 @@ import type { RaftGroup } from '../../src/raft/raft-group.ts';
 import type { StateMachine } from '../../src/raft/state-machine.ts';
 import type { BrokerId, GroupId, LogIndex, ReplicaId } from '../../src/std/brands.ts';
 import type { Timers } from '../../src/std/environment.ts';
-import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../src/std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import { Wal } from '../../src/wal/wal.ts';
@@ -43,11 +43,6 @@ export interface SimulatedBrokerOptions {
   readonly random: SeededRandom;
   readonly brokerId: BrokerId;
   readonly peers: readonly BrokerId[];
-  /** The level announced in handshakes. Default: the highest. */
-  readonly featureLevel?: number;
-  /** Default: the highest level. */
-  readonly clusterLevel?: (() => number) | undefined;
-  readonly refreshClusterLevel?: (() => Promise<boolean>) | undefined;
   readonly wal: { readonly segmentBytes: number; readonly bytesLimit: number; readonly cacheBytes: number };
   readonly config: NonNullable<RaftDriverOptions['config']>;
   /** What the groups replicate: a list by default. */
@@ -178,14 +173,14 @@ export class SimulatedBroker {
     network: SimulatedNetwork,
     failed: (error: unknown) => void,
   ): Promise<void> {
-    const { peers, wal, config, random, started, clusterLevel, refreshClusterLevel, readInitialState } = this.#options;
+    const { peers, wal, config, random, started, readInitialState } = this.#options;
     const { brokerId, storeIdText } = this;
     const mount = this.disk.mount(machine);
     const info = {
       brokerId,
       storeId: storeIdText,
       session: ++this.#session,
-      featureLevel: this.#options.featureLevel ?? HIGHEST_FEATURE_LEVEL,
+      featureLevel: HIGHEST_FEATURE_LEVEL,
     };
     const transport = network.process(machine, info);
     const driverRandom = random.fork();
@@ -222,8 +217,6 @@ export class SimulatedBroker {
       createStateMachine: (group) => this.#createStateMachine(machines, group, failed),
       destroyRemains: (_groupId, replicaId) => machines.destroyRemains(replicaId),
       fatal: failed,
-      clusterLevel: clusterLevel ?? (() => HIGHEST_FEATURE_LEVEL),
-      ...(refreshClusterLevel === undefined ? {} : { refreshClusterLevel }),
       ...(readInitialState === undefined
         ? {}
         : { readInitialState: ({ groupId }) => readInitialState(groupId, machine) }),
@@ -239,7 +232,6 @@ export class SimulatedBroker {
         log: SILENT_LOG,
         bytesPerSecond: 1_000_000,
         intervalMs: 20_000,
-        featureLevel: () => LEVEL.scrubPosition,
         targets: () => this.#targets(),
         targetOf: (group) => [...this.#targets()].find((target) => target.group.groupId === group),
         checkpointAgain: (group) => driver.checkpointAgain(group),

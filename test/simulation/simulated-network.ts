@@ -7,7 +7,7 @@
  * resumes.
  */
 
-import { isPart, sizeOf } from '../../src/raft/driver/links/message-parts.ts';
+import { sizeOf } from '../../src/raft/driver/links/message-parts.ts';
 import {
   CHANNEL,
   type Channel,
@@ -21,7 +21,6 @@ import {
 } from '../../src/raft/transport.ts';
 import { assert } from '../../src/std/assert.ts';
 import type { BrokerId } from '../../src/std/brands.ts';
-import { LEVEL } from '../../src/std/feature-level.ts';
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import { EventHash } from './event-hash.ts';
 import { BURST_BYTES, SimulatedBandwidth } from './simulated-bandwidth.ts';
@@ -367,8 +366,6 @@ export class SimulatedNetwork {
     }
     if (this.isFull(from, to, channel)) return false;
     const bytes = Buffer.concat(pieces);
-    const knowsParts = (this.#processes.get(to)?.info.featureLevel ?? LEVEL.largeEntries) >= LEVEL.largeEntries;
-    assert(knowsParts || !isPart(bytes), 'A broker of the first release takes no parts');
     this.onSend(from, to, channel, bytes);
     found.life.watcher?.sent(from, channel, bytes);
     this.onWire(from, to, channel, bytes);

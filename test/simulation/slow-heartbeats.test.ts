@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { brokerId, groupId, replicaId } from '../../src/std/brands.ts';
 import { smallCluster } from './small-cluster.ts';
 
-async function withoutGroups(old: number[] = []) {
-  const cluster = await smallCluster(1, 0, {}, undefined, undefined, { old: new Set(old.map(brokerId)) });
+async function withoutGroups() {
+  const cluster = await smallCluster(1, 0);
   const { time, brokers } = cluster;
   const [first, second, third] = brokers.map((broker) => broker.driver!);
   const heartbeatsPerSecond = async () => {
@@ -52,10 +52,5 @@ describe('brokers that vote in no group together', () => {
     expect(first.isBrokerLive(brokerId(2))).toBe(false);
     await time.runFor(900);
     expect(first.isBrokerLive(brokerId(3))).toBe(false);
-  });
-
-  it('keep the usual pace with a broker of an older version', async () => {
-    const { heartbeatsPerSecond } = await withoutGroups([3]);
-    expect(await heartbeatsPerSecond()).toBeCloseTo(FAST + SLOW, 0);
   });
 });

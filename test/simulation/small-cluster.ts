@@ -1,8 +1,7 @@
 /** Three simulated brokers without faults, for scripted tests. */
 
 import type { RaftDriverConfig } from '../../src/raft/driver/raft-driver-config.ts';
-import { type BrokerId, brokerId, groupId, replicaId } from '../../src/std/brands.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
+import { brokerId, groupId, replicaId } from '../../src/std/brands.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { RaftOracle } from './raft-oracle.ts';
 import { type MachineKind, SimulatedBroker, type SimulatedBrokerOptions } from './simulated-broker.ts';
@@ -17,11 +16,6 @@ export interface SmallClusterSizes {
   /** Bytes under way per (link, direction, channel). */
   readonly budgetBytes?: number;
   readonly messageBytesMax?: number;
-  /** Brokers that act as the first release. */
-  readonly old?: ReadonlySet<BrokerId>;
-  /** Feature level of the cluster; the highest if not set. */
-  readonly clusterLevel?: () => number;
-  readonly refreshClusterLevel?: () => Promise<boolean>;
   readonly readInitialState?: SimulatedBrokerOptions['readInitialState'];
 }
 
@@ -33,7 +27,7 @@ export async function smallCluster(
   machines?: MachineKind,
   /** Receives broker failures. By default any failure ends the test. */
   failed?: (error: unknown, broker: SimulatedBroker) => void,
-  { wal = WAL, old, clusterLevel, refreshClusterLevel, readInitialState, ...sizes }: SmallClusterSizes = {},
+  { wal = WAL, readInitialState, ...sizes }: SmallClusterSizes = {},
 ) {
   const time = new SimulatedTime();
   const random = new SeededRandom(seed);
@@ -53,9 +47,6 @@ export async function smallCluster(
         wal,
         config,
         machines,
-        featureLevel: old?.has(id) ? 1 : HIGHEST_FEATURE_LEVEL,
-        clusterLevel,
-        refreshClusterLevel,
         readInitialState,
         failed: (error, broker) => {
           if (failed !== undefined) failed(error, broker);

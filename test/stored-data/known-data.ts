@@ -160,7 +160,7 @@ export async function ask<A extends AnyApi>(
 }
 
 /** Everything that clients can see. */
-export async function readData(kafka: Kafka): Promise<KnownData> {
+export async function readData(kafka: Kafka, brokerId = 1): Promise<KnownData> {
   const admin = kafka.admin();
   await admin.connect();
   const names = (await admin.listTopics()).filter((name) => !name.startsWith('__')).sort();
@@ -177,7 +177,7 @@ export async function readData(kafka: Kafka): Promise<KnownData> {
     partitions.sort((a, b) => a.partition - b.partition);
     committed[topic] = partitions.map(({ offset, metadata }) => [offset, metadata]);
   }
-  const clusterConfigs = await configsOf(admin, ConfigResourceTypes.BROKER, '1', BROKER_DEFAULT_SOURCE);
+  const clusterConfigs = await configsOf(admin, ConfigResourceTypes.BROKER, `${brokerId}`, BROKER_DEFAULT_SOURCE);
   await admin.disconnect();
   await readRecords(kafka, topics);
   return { topics, committed, clusterConfigs };

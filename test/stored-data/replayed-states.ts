@@ -50,7 +50,6 @@ export async function replayedStates(archive: Uint8Array): Promise<Record<string
     onDamage: rethrow,
     whenCopied: (done) => done(),
     deletions: { writeSoon() {}, async write() {} },
-    savesCopies: () => true,
     catchUpFreeBytesMin: 0,
   });
   const states: [string, string][] = [];

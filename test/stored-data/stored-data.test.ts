@@ -12,9 +12,9 @@ import { withClient } from '../../src/cli/connection-options.ts';
 import { brokerHosts } from '../../src/client/admin/broker-hosts.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import { NodeDisk } from '../../src/node/disk/node-disk.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
-import { runFlotilla } from '../support/run-flotilla.ts';
+import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
 import { type ConsumerGroupData, readConsumerGroups } from './consumer-group-data.ts';
 import { unpackDirectory } from './data-archive.ts';
 import { fetchFreeJobs, readDelayedJobs } from './delayed-job-data.ts';
@@ -140,6 +140,9 @@ describe.each(levels)('version %i', (level) => {
     if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));
     await expectEverything(cluster);
     const port = cluster.kafkaPort(1);
+    expect(await flotillaJson(cluster, 'cluster', 'status')).toMatchObject({
+      featureLevel: Math.max(level, FLOOR_LEVEL),
+    });
     if (consumers) expect(await readConsumerGroups(port)).toEqual(consumers);
     if (shares) expect(await readShareGroups(port)).toEqual(shares);
     expect(await readPausedTopics(port)).toEqual(paused);
@@ -159,6 +162,10 @@ describe.each(levels)('version %i', (level) => {
     expect(id).toBe(schemas ? 13 : 1);
     if (level >= SINCE.previousTicks) expect(await namesRememberedTick(port)).toBe(true);
     if (delayed) expect(await fetchFreeJobs(port)).toEqual(['4-4#1', '4-4#1']);
+    if (level < SINCE.bucket) return;
+    // The old backup is continued in today's format.
+    await runFlotilla(cluster, 'backup', 'now');
+    expect(await runFlotilla(cluster, 'backup', 'verify', '--deep')).toMatchObject({ code: 0 });
   });
 
   if (level >= SINCE.checkpointCopy) {

@@ -3,6 +3,7 @@ import type { MeteredBudget } from '../../src/broker/partition/producers/produce
 import { answerRecompression } from '../../src/broker/partition/recompression/recompression-calls.ts';
 import { Recompressor } from '../../src/broker/partition/recompression/recompressor.ts';
 import { TieredLog } from '../../src/broker/partition/tier/tiered-log.ts';
+import { FLOOR_LEVEL } from '../../src/std/feature-level.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import type { PartitionFixture } from './partition-fixture.ts';
 
@@ -23,7 +24,7 @@ export function openTestPartition(
     partition,
     producerIdExpirationMs: 86_400_000,
     producerBudget: UNMETERED_BUDGET,
-    featureLevel: () => 1,
+    featureLevel: () => FLOOR_LEVEL,
     hold: undefined,
     jobKeeper: undefined,
     expiresFutureTimestamps: false,

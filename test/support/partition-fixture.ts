@@ -74,7 +74,6 @@ export interface FixtureOptions {
   readonly filesMax?: number;
   readonly catchUpFreeBytesMin?: number;
   readonly sizes?: Partial<typeof WORK_SIZES>;
-  readonly savesCopies?: boolean;
   readonly replicaId?: number;
   readonly time?: SimulatedTime;
   readonly platter?: SimulatedDisk;
@@ -161,7 +160,6 @@ export class PartitionFixture {
       budgets: { ...WORK_SIZES, ...this.options.sizes, filled: () => undefined },
       whenCopied: (done) => done(),
       deletions: { writeSoon() {}, async write() {} },
-      savesCopies: () => this.options.savesCopies ?? true,
       catchUpFreeBytesMin: this.options.catchUpFreeBytesMin ?? 0,
     });
     this.stateMachine = new PartitionStateMachine({

@@ -195,13 +195,23 @@ describe('ClusterServices', () => {
     const { image } = cluster.broker(1).controller;
     const { featureLevel } = image;
     const live = (): string => 'new-store';
-    expect(refuseStore(image, { brokerId: brokerId(3), storeId: 'store-3', featureLevel }, live)).toContain(
-      'was replaced',
-    );
-    expect(refuseStore(image, { brokerId: brokerId(3), storeId: 'third', featureLevel }, live)).toContain(
-      'same node.id',
-    );
-    expect(refuseStore(image, { brokerId: brokerId(3), storeId: 'new-store', featureLevel }, live)).toBeUndefined();
+    expect(
+      refuseStore(
+        { image, floorLevel: featureLevel },
+        { brokerId: brokerId(3), storeId: 'store-3', featureLevel },
+        live,
+      ),
+    ).toContain('was replaced');
+    expect(
+      refuseStore({ image, floorLevel: featureLevel }, { brokerId: brokerId(3), storeId: 'third', featureLevel }, live),
+    ).toContain('same node.id');
+    expect(
+      refuseStore(
+        { image, floorLevel: featureLevel },
+        { brokerId: brokerId(3), storeId: 'new-store', featureLevel },
+        live,
+      ),
+    ).toBeUndefined();
     const old = cluster.replaceStore(3, 'store-3');
     await cluster.time.runFor(1000);
     expect(old.failures[0]).toBeInstanceOf(StoreReplacedError);

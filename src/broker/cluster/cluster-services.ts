@@ -19,6 +19,7 @@ import { QuorumWatch } from './membership/quorum-watch.ts';
 import type { BrokerEndpoints } from './metadata/broker-endpoints.ts';
 import type { MetadataImage, TopicImage } from './metadata/metadata-image.ts';
 import type { MetadataStateMachine } from './metadata/metadata-state-machine.ts';
+import { floorTask } from './migrations/floor.ts';
 import { PartitionRegistry } from './partition-registry.ts';
 import { BrokerStandings } from './placement/broker-standings.ts';
 import { lostGroups } from './placement/is-lost-for-good.ts';
@@ -207,6 +208,7 @@ export class ClusterServices {
       handover.task,
       clusterClock.task,
       founder,
+      floorTask({ brokerId, raft, stateMachine, controller: this.controller, timers, fail }),
     ];
     let brokers = stateMachine.image.brokers;
     let topics = stateMachine.image.topics;

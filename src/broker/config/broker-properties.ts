@@ -3,12 +3,11 @@
  * wal.*, http.*, disk.*). For names missing from this table, see `unserved-properties.ts`.
  */
 
-import { LEVEL } from '../../std/feature-level.ts';
 import { AUTHORIZER_PROPERTIES } from './authorizer-properties.ts';
 import { BACKUP_PROPERTIES } from './backup-properties.ts';
 import { BUCKET_PROPERTIES } from './bucket-properties.ts';
 import { CLEANER_PROPERTIES } from './cleaner-properties.ts';
-import { COMPRESSION_TYPE, compressionLevels } from './compression-configs.ts';
+import { COMPRESSION_LEVELS, COMPRESSION_TYPE } from './compression-configs.ts';
 import { boolean, CONFIG_TYPE, int, long, oneOf, type ParsedConfig, secret, text } from './config-definition.ts';
 import { CONNECTION_PROPERTIES } from './connection-properties.ts';
 import { isWildcard, parseEndpoint, parseVoters } from './endpoint.ts';
@@ -26,7 +25,7 @@ import { REGISTRY_PROPERTIES } from './registry-properties.ts';
 import { SASL_PROPERTIES } from './sasl-properties.ts';
 import { SHARE_PROPERTIES } from './share-configs.ts';
 import { SSL_PROPERTIES } from './ssl-properties.ts';
-import { CLEANUP_POLICY, type CleanupPolicy, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
+import { CLEANUP_POLICY, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
 import { TIER_PROPERTIES } from './tier-properties.ts';
 import { TRANSACTION_PROPERTIES } from './transaction-properties.ts';
 
@@ -209,11 +208,10 @@ export const BROKER_PROPERTIES = {
   }),
   'message.max.bytes': MESSAGE_BYTES_MAX,
   'compression.type': COMPRESSION_TYPE,
-  ...compressionLevels(LEVEL.recompression),
+  ...COMPRESSION_LEVELS,
   'log.cleanup.policy': {
     ...CLEANUP_POLICY,
     documentation: 'Default cleanup.policy. It never enables compaction for tiered or internal topics.',
-    levelOf: (policy: CleanupPolicy): number => (policy === 'delete' ? 1 : LEVEL.kafkaConfigs),
   },
   'log.retention.ms': long({
     min: -1,

@@ -1,5 +1,3 @@
-/** The configs of recompression, which topics and brokers have under the same names. */
-import { LEVEL } from '../../std/feature-level.ts';
 import { type ConfigDefinition, int, oneOf } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
@@ -9,45 +7,30 @@ export type CompressionType = (typeof TYPES)[number];
 const NO_LZ4_LEVELS = 'Brokers have one LZ4 compressor, a fast one like that of the default level in Kafka';
 const GZIP_LEVEL = int({ default: -1, min: -1, max: 9, documentation: 'Level with which the broker compresses gzip.' });
 
-/** Earlier releases stored these configs without effect, so the effect waits for the operator to raise the level. */
-function whyNotYet(featureLevel: number): string | undefined {
-  if (featureLevel >= LEVEL.recompression) return undefined;
-  return `Batches keep the producer's compression until the feature level is raised to ${LEVEL.recompression}`;
-}
+export const COMPRESSION_TYPE: ConfigDefinition<CompressionType> = oneOf({
+  words: TYPES,
+  default: 'producer',
+  documentation:
+    'The codec in which new batches are stored. With producer, they are stored as they arrive. Every consumer must support the codec.',
+});
 
-export const COMPRESSION_TYPE: ConfigDefinition<CompressionType> = {
-  ...oneOf({
-    words: TYPES,
-    default: 'producer',
-    documentation:
-      'The codec in which new batches are stored. With producer, they are stored as they arrive. Every consumer must support the codec.',
+export const COMPRESSION_LEVELS = {
+  'compression.gzip.level': {
+    ...GZIP_LEVEL,
+    allowed: '-1, or an integer from 1 to 9',
+    parse(value: string): number {
+      if (GZIP_LEVEL.parse(value) === 0) throw new RefusedConfigError('Level 0 is not valid');
+      return GZIP_LEVEL.parse(value);
+    },
+  },
+  'compression.lz4.level': {
+    ...int({ default: 9, min: 1, max: 17, documentation: `Stored, but has no effect. ${NO_LZ4_LEVELS}.` }),
+    whyNoEffect: () => NO_LZ4_LEVELS,
+  },
+  'compression.zstd.level': int({
+    default: 3,
+    min: -131_072,
+    max: 22,
+    documentation: 'Level with which the broker compresses zstd.',
   }),
-  levelOf: (type) => (type === 'producer' ? 1 : LEVEL.kafkaConfigs),
-  whyNoEffect: (type, featureLevel) => (type === 'producer' ? undefined : whyNotYet(featureLevel)),
-};
-
-/** `storedSince` is the feature level from which all brokers know the names. */
-export function compressionLevels(storedSince: number) {
-  const level = (definition: ConfigDefinition<number>): ConfigDefinition<number> => ({
-    levelOf: () => storedSince,
-    whyNoEffect: (_, featureLevel) => whyNotYet(featureLevel),
-    ...definition,
-  });
-  return {
-    'compression.gzip.level': level({
-      ...GZIP_LEVEL,
-      allowed: '-1, or an integer from 1 to 9',
-      parse(value: string): number {
-        if (GZIP_LEVEL.parse(value) === 0) throw new RefusedConfigError('Level 0 is not valid');
-        return GZIP_LEVEL.parse(value);
-      },
-    }),
-    'compression.lz4.level': level({
-      ...int({ default: 9, min: 1, max: 17, documentation: `Stored, but has no effect. ${NO_LZ4_LEVELS}.` }),
-      whyNoEffect: () => NO_LZ4_LEVELS,
-    }),
-    'compression.zstd.level': level(
-      int({ default: 3, min: -131_072, max: 22, documentation: 'Level with which the broker compresses zstd.' }),
-    ),
-  };
-}
+} satisfies Record<string, ConfigDefinition<number>>;

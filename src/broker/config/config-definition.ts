@@ -28,9 +28,9 @@ export interface ConfigDefinition<Value> {
   /** Throws {@link RefusedConfigError} saying what is wrong with the text. */
   parse(text: string): Value;
   /** The feature level needed to store this value. Older brokers would fail on it or ignore it. */
-  levelOf?(value: Value): number;
+  levelOf?(value: Value): number | undefined;
   /** Why this value does not have the effect that it has in Kafka; undefined if it does. */
-  whyNoEffect?(value: Value, featureLevel: number): string | undefined;
+  whyNoEffect?(value: Value): string | undefined;
 }
 
 const INT_MAX = 2 ** 31 - 1;

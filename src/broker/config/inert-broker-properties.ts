@@ -1,5 +1,3 @@
-/** Kafka's broker properties that tune parts which Flotilla does not have. Ignoring them weakens nothing. */
-import { LEVEL } from '../../std/feature-level.ts';
 import { boolean, type ConfigDefinition, int, long } from './config-definition.ts';
 
 const NO_THREADS = 'A broker has no thread pools to size';
@@ -39,10 +37,10 @@ const FILE_ONLY: readonly (readonly [names: RegExp, why: string])[] = [
 
 /** Undefined for any other name. */
 export function whyInert(name: string): string | undefined {
-  if (Object.hasOwn(INERT_CLUSTER_CONFIGS, name)) return INERT_CLUSTER_CONFIGS[name]!.whyNoEffect!(undefined, 0);
+  if (Object.hasOwn(INERT_CLUSTER_CONFIGS, name)) return INERT_CLUSTER_CONFIGS[name]!.whyNoEffect!(undefined);
   return FILE_ONLY.find(([names]) => names.test(name))?.[1];
 }
 
 function inert(why: string, definition: ConfigDefinition<unknown>): ConfigDefinition<unknown> {
-  return { ...definition, levelOf: () => LEVEL.inertClusterConfigs, whyNoEffect: () => why };
+  return { ...definition, whyNoEffect: () => why };
 }

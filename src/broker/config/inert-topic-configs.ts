@@ -1,6 +1,5 @@
 /** Kafka topic configs that have no effect here. Applications send them, so they are validated and stored. */
 
-import { LEVEL } from '../../std/feature-level.ts';
 import { boolean, type ConfigDefinition, int, long, text } from './config-definition.ts';
 
 const ALWAYS_FLUSHED = 'Every record is flushed on a quorum before it is acknowledged';
@@ -10,8 +9,8 @@ export const INERT_TOPIC_CONFIGS = {
   'file.delete.delay.ms': inert('A file is deleted as soon as it is no longer read', (documentation) =>
     long({ default: 60_000, min: 0, documentation }),
   ),
-  'flush.messages': released(inert(ALWAYS_FLUSHED, (documentation) => long({ default: 1, min: 1, documentation }))),
-  'flush.ms': released(inert(ALWAYS_FLUSHED, (documentation) => long({ default: 0, min: 0, documentation }))),
+  'flush.messages': inert(ALWAYS_FLUSHED, (documentation) => long({ default: 1, min: 1, documentation })),
+  'flush.ms': inert(ALWAYS_FLUSHED, (documentation) => long({ default: 0, min: 0, documentation })),
   'internal.segment.bytes': inert('Use segment.bytes, which accepts equally small values', (documentation) =>
     int({ documentation }),
   ),
@@ -36,20 +35,13 @@ function inert(why: string, define: (documentation: string) => ConfigDefinition<
   return {
     ...define(`Stored, but has no effect. ${why}.`),
     synonyms: [],
-    levelOf: () => LEVEL.kafkaConfigs,
     whyNoEffect: () => why,
   };
-}
-
-/** For configs that every release has accepted. */
-function released(definition: Inert): Inert {
-  return { ...definition, levelOf: () => 1 };
 }
 
 function onlyFalse(why: string): Inert {
   return {
     ...inert(why, (documentation) => boolean({ default: false, documentation })),
-    levelOf: (isOn) => (isOn ? LEVEL.kafkaConfigs : 1),
     whyNoEffect: (isOn) => (isOn ? why : undefined),
   };
 }

@@ -1,6 +1,5 @@
 /** The broker properties and group configs of share groups. */
 import { offsetResetIn } from '../../kafka-protocol/share-offset-reset.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { boolean, type ConfigDefinition, int, long, oneOf, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
@@ -76,17 +75,16 @@ export const SHARE_PROPERTIES = {
 };
 
 export const SHARE_CONFIGS = {
-  'errors.deadletterqueue.copy.record.enable': withShareGroups(
-    boolean({ default: false, documentation: "A dead letter has the record's key, value and headers." }),
-  ),
-  'errors.deadletterqueue.topic.name': withShareGroups(
-    text({
-      default: '',
-      allowed: 'a topic name that does not start with two underscores, or nothing',
-      documentation: 'The topic that gets a dead letter for each record that is rejected or out of attempts.',
-      parse: parseDeadLetterTopic,
-    }),
-  ),
+  'errors.deadletterqueue.copy.record.enable': boolean({
+    default: false,
+    documentation: "A dead letter has the record's key, value and headers.",
+  }),
+  'errors.deadletterqueue.topic.name': text({
+    default: '',
+    allowed: 'a topic name that does not start with two underscores, or nothing',
+    documentation: 'The topic that gets a dead letter for each record that is rejected or out of attempts.',
+    parse: parseDeadLetterTopic,
+  }),
   'share.auto.offset.reset': text({
     default: 'latest',
     allowed: 'earliest, latest or by_duration:PnDTnHnMn.nS',
@@ -94,50 +92,46 @@ export const SHARE_CONFIGS = {
     parse: parseOffsetReset,
   }),
   ...INHERITED,
-  'share.delivery.paused': withGroupLimits(
-    boolean({ default: false, documentation: 'The share group gets no records. Those that it has locked go on.' }),
-  ),
+  'share.delivery.paused': boolean({
+    default: false,
+    documentation: 'The share group gets no records. Those that it has locked go on.',
+  }),
   'share.isolation.level': oneOf({
     words: ['read_committed', 'read_uncommitted'],
     default: 'read_uncommitted',
     documentation: 'Whether a share group gets the records of open and aborted transactions.',
   }),
-  'share.key.ordering.enable': {
-    ...boolean({
-      default: false,
-      documentation: 'Records with the same key are delivered one at a time, in the order of their offsets.',
-    }),
-    levelOf: () => LEVEL.delayedJobs,
-  },
-  'share.max.record.locks': withGroupLimits(
-    int({
-      default: 0,
-      min: 0,
-      documentation: 'Records that a share group can have locked at once, in all its partitions. 0 means no limit.',
-    }),
-  ),
-  'share.rate.limit.interval.ms': withGroupLimits(
-    int({ default: 1000, min: 1, documentation: 'The period that share.rate.limit.records applies to.' }),
-  ),
-  'share.rate.limit.records': withGroupLimits(
-    int({
-      default: 0,
-      min: 0,
-      documentation:
-        'Attempts that a share group can start in any period of share.rate.limit.interval.ms, in all its partitions. 0 means no limit.',
-    }),
-  ),
+  'share.key.ordering.enable': boolean({
+    default: false,
+    documentation: 'Records with the same key are delivered one at a time, in the order of their offsets.',
+  }),
+  'share.max.record.locks': int({
+    default: 0,
+    min: 0,
+    documentation: 'Records that a share group can have locked at once, in all its partitions. 0 means no limit.',
+  }),
+  'share.rate.limit.interval.ms': int({
+    default: 1000,
+    min: 1,
+    documentation: 'The period that share.rate.limit.records applies to.',
+  }),
+  'share.rate.limit.records': int({
+    default: 0,
+    min: 0,
+    documentation:
+      'Attempts that a share group can start in any period of share.rate.limit.interval.ms, in all its partitions. 0 means no limit.',
+  }),
   'share.renew.acknowledge.enable': boolean({ default: true, documentation: 'Members may renew their locks.' }),
-  'share.retry.backoff.ms': withShareGroups(
-    int({
-      default: 0,
-      min: 0,
-      documentation: "The delay before a record's second attempt. It doubles with each further one.",
-    }),
-  ),
-  'share.retry.backoff.max.ms': withShareGroups(
-    int({ default: 3_600_000, min: 0, documentation: 'The delay between attempts stops doubling at this value.' }),
-  ),
+  'share.retry.backoff.ms': int({
+    default: 0,
+    min: 0,
+    documentation: "The delay before a record's second attempt. It doubles with each further one.",
+  }),
+  'share.retry.backoff.max.ms': int({
+    default: 3_600_000,
+    min: 0,
+    documentation: 'The delay between attempts stops doubling at this value.',
+  }),
 };
 
 export type ShareConfigs = {
@@ -171,14 +165,6 @@ function parseShareConfigs(own: OwnConfigs, properties: Defaults): ShareConfigs 
     return [name, isInherited ? properties[`group.${name}`] : parse(value ?? defaultText!)];
   });
   return Object.fromEntries(entries) as ShareConfigs;
-}
-
-function withShareGroups<Value>(definition: ConfigDefinition<Value>): ConfigDefinition<Value> {
-  return { ...definition, levelOf: () => LEVEL.shareGroups };
-}
-
-function withGroupLimits<Value>(definition: ConfigDefinition<Value>): ConfigDefinition<Value> {
-  return { ...definition, levelOf: () => LEVEL.groupLimits };
 }
 
 /** A duration becomes milliseconds. */

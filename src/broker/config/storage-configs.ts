@@ -1,6 +1,5 @@
 /** Configs that a topic and a broker both have, under different names. */
 
-import { LEVEL } from '../../std/feature-level.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { CONFIG_TYPE, type ConfigDefinition, int, long, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -8,17 +7,14 @@ import { RefusedConfigError } from './refused-config-error.ts';
 /** `none` is the empty list: nothing is ever removed. */
 export type CleanupPolicy = 'delete' | 'compact' | 'compact,delete' | 'none';
 
-export const CLEANUP_POLICY: ConfigDefinition<CleanupPolicy> = {
-  ...text({
-    default: 'delete',
-    type: CONFIG_TYPE.list,
-    allowed: 'delete, compact, both (comma-separated), or empty',
-    documentation:
-      '`delete` removes records past retention. `compact` keeps the latest record per key and requires keys. An empty value keeps all records.',
-    parse: parseCleanupPolicy,
-  }),
-  levelOf: (policy) => (policy === 'none' ? LEVEL.kafkaConfigs : 1),
-};
+export const CLEANUP_POLICY: ConfigDefinition<CleanupPolicy> = text({
+  default: 'delete',
+  type: CONFIG_TYPE.list,
+  allowed: 'delete, compact, both (comma-separated), or empty',
+  documentation:
+    '`delete` removes records past retention. `compact` keeps the latest record per key and requires keys. An empty value keeps all records.',
+  parse: parseCleanupPolicy,
+});
 
 export const MESSAGE_BYTES_MAX: ConfigDefinition<number> = {
   ...int({
@@ -29,13 +25,10 @@ export const MESSAGE_BYTES_MAX: ConfigDefinition<number> = {
   whyNoEffect: (bytes) => (bytes > BATCH_BYTES_MAX ? `Batches are limited to ${BATCH_BYTES_MAX} bytes` : undefined),
 };
 
-export const RETENTION_BYTES: ConfigDefinition<number> = {
-  ...long({
-    default: -1,
-    documentation: 'Size of a partition above which its oldest segments are deleted; negative: no limit.',
-  }),
-  levelOf: (bytes) => (bytes < -1 ? LEVEL.kafkaConfigs : 1),
-};
+export const RETENTION_BYTES: ConfigDefinition<number> = long({
+  default: -1,
+  documentation: 'Size of a partition above which its oldest segments are deleted; negative: no limit.',
+});
 
 function parseCleanupPolicy(value: string): CleanupPolicy {
   if (value.trim() === '') return 'none';

@@ -1,6 +1,5 @@
 /** The topic configs that name and shape an Iceberg table. */
 import { PRECISION_MAX, valueTypeOf } from '../../std/column-types.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { type DeclaredColumn, EPOCH_SCALES, type PartitionSpec, type TableSettings } from '../../std/table-settings.ts';
 import { boolean, type ConfigDefinition, oneOf, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -13,98 +12,72 @@ const NAME = '(?:"(?<quoted>[^"]{1,255})"|(?<bare>[^\\s,.()"`\']{1,255}))';
 const DECLARATION = new RegExp(`^${NAME}\\s+(?<type>\\w+(?:\\([^)]*\\))?)(?:\\s+(?<unit>\\w+))?\\s*(?:,\\s*|$)`);
 const SPEC = new RegExp(`^(?<unit>year|month|day|hour)\\(${NAME}\\)$`);
 
-export const MODE: ConfigDefinition<TableSettings['mode']> = {
-  ...oneOf({
-    words: ['raw', 'json', 'schema'],
-    default: 'raw',
-    documentation:
-      "Row layout: the raw key, value and headers; the fields of a JSON value as columns; or the fields of the value's registered schema. Takes effect when the table is created.",
-  }),
-  levelOf: (mode) => (mode === 'schema' ? LEVEL.schemas : LEVEL.lake),
-};
+export const MODE: ConfigDefinition<TableSettings['mode']> = oneOf({
+  words: ['raw', 'json', 'schema'],
+  default: 'raw',
+  documentation:
+    "Row layout: the raw key, value and headers; the fields of a JSON value as columns; or the fields of the value's registered schema. Takes effect when the table is created.",
+});
 
-export const SCHEMA_SUBJECT: ConfigDefinition<string | undefined> = {
-  ...text({
-    default: '',
-    allowed: 'the name of a subject',
-    documentation: 'With iceberg.mode=schema, this subject reads the values that do not name a schema.',
-    parse: (value) => value.trim() || undefined,
-  }),
-  levelOf: () => LEVEL.schemas,
-};
+export const SCHEMA_SUBJECT: ConfigDefinition<string | undefined> = text({
+  default: '',
+  allowed: 'the name of a subject',
+  documentation: 'With iceberg.mode=schema, this subject reads the values that do not name a schema.',
+  parse: (value) => value.trim() || undefined,
+});
 
-export const SCHEMA_VERSION: ConfigDefinition<number | undefined> = {
-  ...text({
-    default: '',
-    allowed: 'the number of a version',
-    documentation:
-      'The version of iceberg.schema.subject that wrote the values. Without it, Avro that two versions read differently is rejected, and the other formats use the latest version.',
-    parse: (value) => Number(matching(/^[1-9]\d{0,8}$/, value)) || undefined,
-  }),
-  levelOf: () => LEVEL.schemaChoices,
-};
+export const SCHEMA_VERSION: ConfigDefinition<number | undefined> = text({
+  default: '',
+  allowed: 'the number of a version',
+  documentation:
+    'The version of iceberg.schema.subject that wrote the values. Without it, Avro that two versions read differently is rejected, and the other formats use the latest version.',
+  parse: (value) => Number(matching(/^[1-9]\d{0,8}$/, value)) || undefined,
+});
 
 export function messageName(part: 'keys' | 'values'): ConfigDefinition<string | undefined> {
-  return {
-    ...text({
-      default: '',
-      allowed: 'the name of a Protobuf message, with or without its package',
-      documentation: `The message of Protobuf ${part} that have no message indexes. The command line and the console use it too.`,
-      parse: (value) => matching(/^[A-Za-z_][\w.]*$/, value),
-    }),
-    levelOf: () => LEVEL.schemaChoices,
-  };
+  return text({
+    default: '',
+    allowed: 'the name of a Protobuf message, with or without its package',
+    documentation: `The message of Protobuf ${part} that have no message indexes. The command line and the console use it too.`,
+    parse: (value) => matching(/^[A-Za-z_][\w.]*$/, value),
+  });
 }
 
-export const KEY_DECODE: ConfigDefinition<boolean> = {
-  ...boolean({
-    default: false,
-    documentation: 'With iceberg.mode=schema, decodes each key with its schema into the column _kafka_key_fields.',
-  }),
-  levelOf: () => LEVEL.schemaChoices,
-};
+export const KEY_DECODE: ConfigDefinition<boolean> = boolean({
+  default: false,
+  documentation: 'With iceberg.mode=schema, decodes each key with its schema into the column _kafka_key_fields.',
+});
 
-export const DEBEZIUM_TYPES: ConfigDefinition<'auto' | 'true' | 'false'> = {
-  ...oneOf({
-    words: ['auto', 'true', 'false'],
-    default: 'auto',
-    documentation: `With iceberg.mode=schema, converts all of Debezium's times and decimals in Avro. auto does so in tables that were created at feature level ${LEVEL.schemaChoices} or higher.`,
-  }),
-  levelOf: () => LEVEL.schemaChoices,
-};
+export const DEBEZIUM_TYPES: ConfigDefinition<'auto' | 'true' | 'false'> = oneOf({
+  words: ['auto', 'true', 'false'],
+  default: 'auto',
+  documentation:
+    "With iceberg.mode=schema, converts all of Debezium's times and decimals in Avro. With auto a new table does, and an existing one stays as it is.",
+});
 
-export const COLUMNS: ConfigDefinition<readonly DeclaredColumn[]> = {
-  ...text({
-    default: '',
-    allowed: `FIELD TYPE, ... with the types boolean, int, long, float, double, decimal(PRECISION,SCALE) of up to ${PRECISION_MAX} digits, string, date, timestamp and timestamptz. The last two may be followed by seconds, millis, micros or nanos`,
-    documentation:
-      'Column types for top-level JSON fields, such as `price decimal(18,8), at timestamptz`. The types of other fields are inferred.',
-    parse: parseColumns,
-  }),
-  levelOf: () => LEVEL.typedTables,
-};
+export const COLUMNS: ConfigDefinition<readonly DeclaredColumn[]> = text({
+  default: '',
+  allowed: `FIELD TYPE, ... with the types boolean, int, long, float, double, decimal(PRECISION,SCALE) of up to ${PRECISION_MAX} digits, string, date, timestamp and timestamptz. The last two may be followed by seconds, millis, micros or nanos`,
+  documentation:
+    'Column types for top-level JSON fields, such as `price decimal(18,8), at timestamptz`. The types of other fields are inferred.',
+  parse: parseColumns,
+});
 
-export const PARTITION_SPEC: ConfigDefinition<Partitioning> = {
-  ...text({
-    default: 'day(timestamp)',
-    allowed:
-      'none, or hour, month, year or day of timestamp or of a top-level field of the value, as in day(timestamp) and hour(created_at)',
-    documentation:
-      'Partitioning of new files. `timestamp` is the timestamp of the record, and `"timestamp"` a field of that name.',
-    parse: parsePartitioning,
-  }),
-  levelOf: ({ partitionField }) => (partitionField === undefined ? LEVEL.lake : LEVEL.typedTables),
-};
+export const PARTITION_SPEC: ConfigDefinition<Partitioning> = text({
+  default: 'day(timestamp)',
+  allowed:
+    'none, or hour, month, year or day of timestamp or of a top-level field of the value, as in day(timestamp) and hour(created_at)',
+  documentation:
+    'Partitioning of new files. `timestamp` is the timestamp of the record, and `"timestamp"` a field of that name.',
+  parse: parsePartitioning,
+});
 
-export const TABLE: ConfigDefinition<TableSettings['table']> = {
-  ...text({
-    default: '',
-    allowed: 'NAME or NAMESPACE.NAME, made of letters, digits, _ and -',
-    documentation: "The table that the topic is exported to. By default it has the topic's name, in iceberg.namespace.",
-    parse: parseTable,
-  }),
-  levelOf: () => LEVEL.typedTables,
-};
+export const TABLE: ConfigDefinition<TableSettings['table']> = text({
+  default: '',
+  allowed: 'NAME or NAMESPACE.NAME, made of letters, digits, _ and -',
+  documentation: "The table that the topic is exported to. By default it has the topic's name, in iceberg.namespace.",
+  parse: parseTable,
+});
 
 /** A field that partitions the table is a `timestamptz`, unless it is declared otherwise. */
 export function tableLayout(

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { CLUSTER_CONFIGS, changeBrokerConfigs, changeTopicConfigs } from './config-change.ts';
-import { levelRefusal, withoutEffect } from './config-effects.ts';
+import { withoutEffect } from './config-effects.ts';
 import { parseBrokerConfig } from './parse-broker-config.ts';
 import { CONFIG_SOURCE, resolveTopicSettings, TOPIC_CONFIGS, topicConfigCandidates } from './topic-config.ts';
 
@@ -250,14 +250,13 @@ describe('changeTopicConfigs()', () => {
 });
 
 describe('changeBrokerConfigs()', () => {
-  test("stores Kafka's configs without effect from level 17 on, but no limit that it would not enforce", () => {
+  test("stores Kafka's configs without effect, but no limit that it would not enforce", () => {
     const set = (name: string, value: string) => [{ name, value, operation: 'set' } as const];
     const configs = new Map([['num.io.threads', '16']]);
     expect(changeBrokerConfigs(NONE, set('num.io.threads', '16'))).toEqual({ kind: 'configs', configs });
     expect(withoutEffect(CLUSTER_CONFIGS, configs)).toEqual([
       expect.stringContaining('num.io.threads=16 has no effect'),
     ]);
-    expect([16, 17].map((level) => levelRefusal(CLUSTER_CONFIGS, configs, level) === undefined)).toEqual([false, true]);
     expect(changeBrokerConfigs(NONE, set('num.io.threads', 'many')).kind).toBe('refused');
     expect(changeBrokerConfigs(NONE, set('max.connections.per.ip', '5')).kind).toBe('refused');
   });

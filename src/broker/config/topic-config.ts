@@ -7,7 +7,7 @@ import { QUEUE_UNFINISHED_MS } from '../../std/job-retention.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
-import { COMPRESSION_TYPE, compressionLevels } from './compression-configs.ts';
+import { COMPRESSION_LEVELS, COMPRESSION_TYPE } from './compression-configs.ts';
 import { boolean, type ConfigDefinition, int, long, oneOf, ratio } from './config-definition.ts';
 import { INERT_TOPIC_CONFIGS } from './inert-topic-configs.ts';
 import { throttledReplicas } from './per-broker-configs.ts';
@@ -47,11 +47,8 @@ interface TopicConfigDefinition<Value> extends ConfigDefinition<Value> {
   readonly synonyms: readonly Synonym[];
 }
 
-const COMPRESSION_LEVELS = compressionLevels(LEVEL.kafkaConfigs);
-
 export const TOPIC_CONFIGS = {
-  'backup.enable': since(
-    5,
+  'backup.enable': topic(
     boolean({
       default: true,
       documentation:
@@ -73,10 +70,9 @@ export const TOPIC_CONFIGS = {
           'Whether share groups get a record with the header flotilla-run-at only from that time on. With `auto` they do, unless the topic is compacted. `true` also rejects malformed times, and keeps delayed jobs before any group has started. It cannot be turned off again, and excludes compaction.',
       }),
     ),
-    levelOf: (mode: string): number => (mode === 'auto' ? LEVEL.keptJobs : LEVEL.delayedJobs),
+    levelOf: (mode: string): number | undefined => (mode === 'auto' ? LEVEL.keptJobs : undefined),
   },
-  'delayed.delivery.max.ms': since(
-    LEVEL.delayedJobs,
+  'delayed.delivery.max.ms': topic(
     long({
       default: 2_592_000_000,
       min: 0,
@@ -92,10 +88,9 @@ export const TOPIC_CONFIGS = {
     }),
     'log.cleaner.delete.retention.ms',
   ),
-  'follower.replication.throttled.replicas': since(7, throttledReplicas),
+  'follower.replication.throttled.replicas': topic(throttledReplicas),
   'iceberg.columns': topic(COLUMNS),
-  'iceberg.commit.interval.ms': since(
-    3,
+  'iceberg.commit.interval.ms': topic(
     int({
       default: 10_000,
       min: 100,
@@ -103,8 +98,7 @@ export const TOPIC_CONFIGS = {
     }),
   ),
   'iceberg.debezium.types': topic(DEBEZIUM_TYPES),
-  'iceberg.enable': since(
-    3,
+  'iceberg.enable': topic(
     boolean({
       default: false,
       documentation:
@@ -115,8 +109,7 @@ export const TOPIC_CONFIGS = {
   'iceberg.key.message': topic(messageName('keys')),
   'iceberg.mode': topic(MODE),
   'iceberg.partition.spec': topic(PARTITION_SPEC),
-  'iceberg.pause': since(
-    3,
+  'iceberg.pause': topic(
     boolean({
       default: false,
       documentation: 'Pauses the export. Retention still waits for it.',
@@ -130,9 +123,8 @@ export const TOPIC_CONFIGS = {
     int({ default: 4096, min: 0, documentation: 'Bytes between two entries of the offset and time indexes.' }),
     'log.index.interval.bytes',
   ),
-  'leader.replication.throttled.replicas': since(7, throttledReplicas),
-  'local.retention.bytes': since(
-    5,
+  'leader.replication.throttled.replicas': topic(throttledReplicas),
+  'local.retention.bytes': topic(
     long({
       default: -2,
       min: -2,
@@ -141,8 +133,7 @@ export const TOPIC_CONFIGS = {
     }),
     'log.local.retention.bytes',
   ),
-  'local.retention.ms': since(
-    5,
+  'local.retention.ms': topic(
     long({
       default: -2,
       min: -2,
@@ -204,23 +195,20 @@ export const TOPIC_CONFIGS = {
     }),
     'min.insync.replicas',
   ),
-  'remote.log.copy.disable': since(
-    5,
+  'remote.log.copy.disable': topic(
     boolean({
       default: false,
       documentation: 'Stops uploads to tiered storage. Uploaded records stay readable until retention deletes them.',
     }),
   ),
-  'remote.log.delete.on.disable': since(
-    5,
+  'remote.log.delete.on.disable': topic(
     boolean({
       default: false,
       documentation:
         'Must be true to turn off remote.storage.enable, which deletes all records that exist only in the bucket.',
     }),
   ),
-  'remote.storage.enable': since(
-    5,
+  'remote.storage.enable': topic(
     boolean({
       default: false,
       documentation:
@@ -228,13 +216,12 @@ export const TOPIC_CONFIGS = {
     }),
   ),
   'retention.bytes': topic(RETENTION_BYTES, 'log.retention.bytes'),
-  'retention.future.timestamps': since(
-    LEVEL.futureTimestamps,
+  'retention.future.timestamps': topic(
     oneOf({
       words: ['auto', 'expire', 'keep'],
       default: 'auto',
       documentation:
-        'How retention.ms treats a segment with a timestamp more than an hour in the future. `expire` ages it from its last write. `keep` waits for that timestamp, which also keeps all later segments. `auto` is `expire`, except for topics created below feature level 16.',
+        'How retention.ms treats a segment with a timestamp more than an hour in the future. `expire` ages it from its last write. `keep` waits for that timestamp, which also keeps all later segments. `auto` is `expire`, except for some topics from before an upgrade, which flotilla doctor reports when it matters.',
     }),
   ),
   'retention.ms': topic(
@@ -243,8 +230,7 @@ export const TOPIC_CONFIGS = {
     { property: 'log.retention.minutes', factor: 60_000 },
     { property: 'log.retention.hours', factor: 3_600_000 },
   ),
-  'retention.unfinished.ms': since(
-    LEVEL.leases,
+  'retention.unfinished.ms': topic(
     long({
       default: 0,
       min: 0,
@@ -261,8 +247,7 @@ export const TOPIC_CONFIGS = {
     'log.roll.ms',
     { property: 'log.roll.hours', factor: 3_600_000 },
   ),
-  'errors.deadletterqueue.group.enable': since(
-    LEVEL.shareGroups,
+  'errors.deadletterqueue.group.enable': topic(
     boolean({ default: false, documentation: 'Share groups may write their dead letters to this topic.' }),
   ),
   ...INERT_TOPIC_CONFIGS,
@@ -416,14 +401,6 @@ function topic<Value>(
     ...definition,
     synonyms: synonyms.map((synonym) => (typeof synonym === 'string' ? { property: synonym } : synonym)),
   };
-}
-
-function since<Value>(
-  sinceLevel: number,
-  definition: ConfigDefinition<Value>,
-  ...synonyms: BrokerPropertyName[]
-): TopicConfigDefinition<Value> {
-  return { ...topic(definition, ...synonyms), levelOf: () => sinceLevel };
 }
 
 function defaultOf(synonym: Synonym): string | null {

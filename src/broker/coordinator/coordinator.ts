@@ -102,11 +102,6 @@ export abstract class Coordinator<
   protected abstract createShard(partition: Partition, extension: Extension): OwnShard;
   protected abstract expire(): void;
 
-  /** Why the cluster cannot use this coordinator yet, if it cannot. */
-  get obstacle(): string | undefined {
-    return undefined;
-  }
-
   /** The factor that the topic would get now. It grows with the cluster. */
   get replicationFactor(): number {
     const { config, cluster } = this.core;
@@ -185,8 +180,6 @@ export abstract class Coordinator<
 
   /** The local shard of a key. The shard itself checks that it leads. */
   shardOf(key: string): OwnShard | ErrorCode {
-    // The metadata may be outdated. If it is not, FindCoordinator tells the client why it gets no coordinator.
-    if (this.obstacle !== undefined) return ErrorCode.NOT_COORDINATOR;
     return this.#shards.get(this.#placementOf(key)?.partition ?? -1) ?? ErrorCode.NOT_COORDINATOR;
   }
 

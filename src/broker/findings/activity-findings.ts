@@ -4,7 +4,6 @@ import type { Advice, Finding } from '../../admin-api/finding.ts';
 import { advise } from '../../admin-api/finding.ts';
 import { type DegradedBy, SLOW_FLUSH_MS } from '../../raft/raft-group.ts';
 import { counted } from '../../std/counted.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { EXEMPT_CLIENT_IDS } from '../config/gateway-properties.ts';
 import type { Activity, MetricSources, WalDiskFacts } from '../metrics/metric-sources.ts';
 import { SLOW_COMMIT_MS, STALL_MS } from './recent-activity.ts';
@@ -50,7 +49,7 @@ export function* activityFindings({
   ];
   for (const finding of own) yield { ...finding, broker: brokerId };
   yield* degradedPeers(cluster);
-  yield* unprotectedProducers(activity, cluster.image.featureLevel);
+  yield* unprotectedProducers(activity);
 }
 
 /** A starved broker may be too slow to answer doctor itself. */
@@ -71,20 +70,15 @@ function* degradedPeers(cluster: Sources['cluster']): Generator<Finding> {
 }
 
 /** Every broker uses the same text, so that `flotilla doctor` prints it once. */
-function* unprotectedProducers({ counts }: Activity, featureLevel: number): Generator<Finding> {
+function* unprotectedProducers({ counts }: Activity): Generator<Finding> {
   if ((counts.unprotectedProduces ?? 0) === 0) return;
-  const isLevelLow = featureLevel < LEVEL.gateway;
   yield {
     code: 'kafkajs-unprotected',
     severity: 'warning',
     problem: 'kafkajs producers wrote without a gateway in the last minute',
-    cause: isLevelLow
-      ? `Gateways need feature level ${LEVEL.gateway}, and the cluster is at ${featureLevel}`
-      : `Their client ids match ${EXEMPT_CLIENT_IDS}, or the feature level was raised within that minute`,
+    cause: `Their client ids match ${EXEMPT_CLIENT_IDS}`,
     consequence: 'When a leader changes, kafkajs can report success for records that it never sent',
-    ...(isLevelLow
-      ? advise('Once all brokers run this version', 'flotilla cluster raise')
-      : advise('Exempt only the client ids of admin tools', `flotilla configs set --cluster ${EXEMPT_CLIENT_IDS}=IDS`)),
+    ...advise('Exempt only the client ids of admin tools', `flotilla configs set --cluster ${EXEMPT_CLIENT_IDS}=IDS`),
   };
 }
 

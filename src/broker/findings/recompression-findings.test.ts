@@ -1,26 +1,10 @@
 import { expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import { recompressionFindings } from './recompression-findings.ts';
 
-test('names the topics whose codec the next feature level turns on', () => {
-  const broker = new FakeBroker();
-  broker.addTopic('own', [1], { 'compression.type': 'zstd' });
-  broker.addTopic('inheriting', [1]);
-  broker.addTopic('unchanged', [1], { 'compression.type': 'producer' });
-  const sources = { cluster: broker.services.cluster, fileValues: new Map([['compression.type', 'lz4']]) };
-  broker.featureLevel = LEVEL.recompression - 1;
-  expect([...recompressionFindings(sources)]).toMatchObject([
-    { code: 'recompression-pending', problem: expect.stringMatching(/: inheriting \(lz4\), own \(zstd\)$/) },
-  ]);
-  broker.featureLevel = LEVEL.recompression;
-  expect([...recompressionFindings(sources)]).toEqual([]);
-});
-
 test('names the topics that kafkajs read in the last hour, if it lacks their codec', () => {
   const broker = new FakeBroker();
-  broker.featureLevel = LEVEL.recompression;
   for (const codec of ['lz4', 'gzip', 'zstd']) broker.addTopic(codec, [1], { 'compression.type': codec });
   let nowMs = 0;
   const sources = { cluster: broker.services.cluster, gateway: new GatewayMetrics({ monotonicMs: () => nowMs }) };

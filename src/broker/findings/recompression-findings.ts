@@ -1,7 +1,6 @@
 /** Reports recompression that fails, lags or may stop kafkajs, or that the next feature level will turn on. */
 
 import { advise, type Finding } from '../../admin-api/finding.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { topicConfigCandidates } from '../config/topic-config.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { named } from './named.ts';
@@ -13,8 +12,7 @@ type Sources = Pick<MetricSources, 'cluster' | 'recompressor' | 'fileValues'> & 
 export function* recompressionFindings(sources: Sources): Generator<Finding> {
   const { cluster, recompressor } = sources;
   const broker = cluster.brokerId;
-  if (cluster.image.featureLevel < LEVEL.recompression) yield* pendingCodecs(sources);
-  else yield* codecsThatKafkajsLacks(sources);
+  yield* codecsThatKafkajsLacks(sources);
   const failure = recompressor?.recentFailure;
   if (failure !== undefined) {
     yield {
@@ -72,22 +70,5 @@ function* codecsThatKafkajsLacks(sources: Sources): Generator<Finding> {
     consequence: 'A consumer that has not registered the codec stops with KafkaJSNotImplemented, and does not restart',
     remedy:
       'Make sure that each consumer registers the codec in CompressionCodecs. Stored batches keep it if you change compression.type',
-  };
-}
-
-function* pendingCodecs(sources: Sources): Generator<Finding> {
-  const topics = withCodecs(sources, sources.cluster.image.topics.keys(), ['producer']);
-  if (topics.length === 0) return;
-  yield {
-    code: 'recompression-pending',
-    severity: 'notice',
-    problem: `compression.type takes effect at feature level ${LEVEL.recompression} for: ${named(topics.sort())}`,
-    cause: "These topics have a codec, and until then their batches keep the producer's compression",
-    consequence:
-      'After the raise, a consumer that lacks the codec cannot read new records. kafkajs has only gzip built in',
-    ...advise(
-      'Before the raise, check the consumers of each topic, or run',
-      'flotilla configs set --topic TOPIC compression.type=producer',
-    ),
   };
 }

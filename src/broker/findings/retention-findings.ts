@@ -1,7 +1,6 @@
 /** Reports topics whose retention has stopped at a future timestamp. */
 import { advise, type Finding } from '../../admin-api/finding.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { BlockedRetention } from '../partition/future-timestamps.ts';
@@ -11,11 +10,10 @@ type Sources = Pick<MetricSources, 'cluster' | 'blockedRetention'>;
 
 const TOPICS_MAX = 10;
 
-export function* retentionFindings({ cluster, blockedRetention }: Sources): Generator<Finding> {
+export function* retentionFindings({ blockedRetention }: Sources): Generator<Finding> {
   const byTopic = groupBy([...(blockedRetention?.() ?? [])], ({ topic }) => topic);
   for (const [topic, blocked] of [...byTopic].slice(0, TOPICS_MAX)) {
     const names = blocked.map(({ partition }) => `${topic}-${partition}`);
-    const raise = cluster.image.featureLevel < LEVEL.futureTimestamps ? ', and run flotilla cluster raise' : '';
     yield {
       code: 'future-timestamp',
       severity: 'warning',
@@ -23,7 +21,7 @@ export function* retentionFindings({ cluster, blockedRetention }: Sources): Gene
       cause: causeOf(blocked[0]!),
       consequence: 'retention.ms deletes neither that record nor any later one, so the topic keeps growing',
       ...advise(
-        `Correct the producer${raise}. Then let retention delete the records that were written more than retention.ms ago`,
+        'Correct the producer. Then let retention delete the records that were written more than retention.ms ago',
         flotillaCommand('topics', 'alter', { operand: topic }, 'retention.future.timestamps=expire'),
       ),
     };

@@ -73,7 +73,7 @@ export function writeBatches(options: ProduceOptions, batches: readonly Forwarde
   }));
   return (writer) => {
     request.write(writer, { acks, timeoutMs, apiVersion, transactionalId, batches: rows }, 0);
-    // The request's age and its client follow the message, where older brokers ignore them.
+    // The request's age and its client follow the message.
     const namesClient = client !== undefined && batches.some(({ records }) => isIdempotentBatch(records));
     if (transactionalId !== null || namesClient) writer.int64(Math.floor(nowMs - waitingSinceMs));
     if (!namesClient) return;

@@ -4,7 +4,6 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { OffsetCommitRequest, OffsetCommitResponse } from '../../kafka-protocol/messages/offset-commit.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { isKafkajs } from '../network/known-clients.ts';
@@ -26,7 +25,7 @@ export function withForwardedCommits(parts: GatewayParts, ordinary: AnyHandler, 
     return (await response.finally(() => timer.cancel())) ?? local;
   };
   const handle = (request: unknown, context: RequestContext): unknown =>
-    isKafkajs(ordinary.api.key, context) && cluster.image.featureLevel >= LEVEL.forwardedCommits
+    isKafkajs(ordinary.api.key, context)
       ? commit(request as OffsetCommitRequest, context)
       : ordinary.handle(request, context);
   return { ...ordinary, handle };

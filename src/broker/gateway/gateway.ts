@@ -14,7 +14,6 @@ import type { ProduceRequest, ProduceResponse } from '../../kafka-protocol/messa
 import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { onSharedTimer, TICK_MS } from '../../std/shared-timer.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -193,23 +192,9 @@ export class Gateway {
     this.#candidates = candidates;
   }
 
-  /** An older broker would not suspend a consumer's preference for a home that is down. */
-  get #hasHomes(): boolean {
-    return this.#parts.cluster.image.featureLevel >= LEVEL.partitionHomes;
-  }
-
-  get #isEnabled(): boolean {
-    return this.#parts.cluster.image.featureLevel >= LEVEL.gateway;
-  }
-
-  /** Also true for exempt clients, whose metadata may predate the exemption. */
-  #forwards(apiKey: number, context: RequestContext): boolean {
-    return mayHaveGateway(apiKey, context) && this.#isEnabled;
-  }
-
   #isProtected({ clientId }: RequestContext): boolean {
     const { cluster, config } = this.#parts;
-    return this.#isEnabled && !isExemptClient(clientId ?? '', cluster.image.brokerConfigs.get(''), config);
+    return !isExemptClient(clientId ?? '', cluster.image.brokerConfigs.get(''), config);
   }
 
   #metadata(starts: ClientStarts): AnyHandler {
@@ -248,7 +233,7 @@ export class Gateway {
         direct.resendsSafely = resendsSafely(request, isFromKafkajs);
       const isEmpty = request.topicData.length === 0;
       if (isFromKafkajs && !isEmpty && !this.#isProtected(context)) this.#parts.metrics.unprotectedRequests++;
-      if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
+      if (!mayHaveGateway(ApiKey.Produce, context)) return ordinary.handle(request, context);
       if (!isFromKafkajs) return forwarding.handle(request, context);
       if (isEmpty) return rejectEmpty(this.#parts, request, context);
       const redirect = this.#isProtected(context) ? shedding.redirect(request, context) : undefined;
@@ -264,9 +249,9 @@ export class Gateway {
     const { cluster, timers } = this.#parts;
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as FetchRequest;
-      if (!this.#forwards(ApiKey.Fetch, context) || request.sessionEpoch > 0) return ordinary.handle(request, context);
+      if (!mayHaveGateway(ApiKey.Fetch, context) || request.sessionEpoch > 0) return ordinary.handle(request, context);
       if (!isKafkajsFetch(request, context)) return new ForwardedFetch(this.#parts, ordinary, request, context).run();
-      const usesHomes = this.#hasHomes && this.#isProtected(context);
+      const usesHomes = this.#isProtected(context);
       const serve = (): unknown => this.#consumers.serve(request, context, usesHomes);
       if (!this.#prompts.isDue(request, context)) return serve();
       const delayMs = usesHomes ? promptDelayMs(cluster.brokerId, this.#candidates) : 0;
@@ -279,7 +264,7 @@ export class Gateway {
 
   #offsets(ordinary: AnyHandler): AnyHandler {
     const handle = (request: unknown, context: RequestContext): unknown =>
-      this.#forwards(ordinary.api.key, context)
+      mayHaveGateway(ordinary.api.key, context)
         ? forwardOffsets(this.#parts, ordinary, request as never, context)
         : ordinary.handle(request, context);
     return { ...ordinary, handle };

@@ -30,7 +30,6 @@ import {
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import type { TransactionPartition } from '../../modules/transactions/transaction-command.ts';
 import type { TransactionShard } from '../../modules/transactions/transaction-shard.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { HandlerTable } from '../network/dispatch.ts';
 import { type Acl, aclKey } from '../security/acl.ts';
@@ -191,7 +190,6 @@ describe('handlers', () => {
     );
     await served.ask(listTransactionsApi, 0, Buffer.concat(unfiltered).subarray(4));
     // Nor do random requests describe a group that has an assignment.
-    served.broker.featureLevel = LEVEL.shareGroups;
     served.broker.authorizer = { ...served.broker.authorizer, rightsOf: () => ({ ...rights, has: allow }) };
     const ask = (api: AnyApi, body: object): Promise<string> => {
       current = asked.get(api.name)!;

@@ -6,7 +6,6 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterClientQuotasApi } from '../../kafka-protocol/messages/alter-client-quotas.ts';
 import type { QuotaChange } from '../cluster/changes/alter-quotas.ts';
 import type { Outcome } from '../cluster/controller/change-outcomes.ts';
-import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
@@ -27,8 +26,6 @@ export function alterClientQuotasHandler({ cluster, audit }: HandlerServices): A
       });
       const { errorCode } = CLUSTER.alterConfigs;
       if (!context.isAllowed(CLUSTER.alterConfigs)) return respond(() => ({ errorCode, errorMessage: null }));
-      const refusal = securityLevelRefusal(cluster.image);
-      if (refusal !== undefined) return respond(() => refusal);
       const changes = entries.map(
         ({ entity, ops }): QuotaChange => ({
           entity: entity.map(({ entityType, entityName }) => [entityType, entityName]),

@@ -11,7 +11,6 @@ import { incrementalAlterConfigsApi } from '../../kafka-protocol/messages/increm
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Outcome } from '../cluster/controller/change-outcomes.ts';
 import type { ConfigChange } from '../cluster/controller/change-requests.ts';
-import { groupConfigsLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import {
   type ConfigOperation,
   changeBrokerConfigs,
@@ -116,7 +115,7 @@ async function alter(
       audit.changed(context, 'configs', { configs: changed.map(({ change }) => describeChange(change)) });
       for (const { resource, resourceName, operations } of changed.map(({ change }) => change)) {
         const set = operations.filter(({ operation }) => operation === 'set');
-        logInertConfigs(log, resourceName, set, { resource, featureLevel: cluster.image.featureLevel });
+        logInertConfigs(log, resourceName, set, resource);
       }
     }
   }
@@ -145,9 +144,6 @@ function refusalOf(cluster: Cluster, { resourceType, resourceName, operations }:
   const refused = (errorCode: ErrorCode, errorMessage: string): Outcome => ({ errorCode, errorMessage });
   const kind = resourceKindOf(resourceType);
   if (kind === undefined) return refused(ErrorCode.INVALID_REQUEST, whyUnsupported(resourceType));
-  // An older controller would take the group for a broker.
-  const tooNew = kind === 'group' ? groupConfigsLevelRefusal(cluster.image) : undefined;
-  if (tooNew !== undefined) return tooNew;
   const known: ConfigOperation[] = [];
   for (const operation of operations) {
     if (operation === undefined)

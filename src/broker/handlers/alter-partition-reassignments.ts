@@ -7,7 +7,6 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterPartitionReassignmentsApi } from '../../kafka-protocol/messages/alter-partition-reassignments.ts';
 import type { Outcome } from '../cluster/controller/change-outcomes.ts';
-import { movesLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { NAME_LENGTH_MAX } from '../cluster/metadata/topic-name.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
@@ -31,8 +30,6 @@ export function alterPartitionReassignmentsHandler({ cluster, audit }: HandlerSe
       };
       const { errorCode } = CLUSTER.alter;
       if (!context.isAllowed(CLUSTER.alter)) return respond({ errorCode, errorMessage: null });
-      const refusal = movesLevelRefusal(cluster.image);
-      if (refusal !== undefined) return respond(refusal);
       const moves = topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, replicas }) => ({
           // Truncated because every move holds a copy. An overlong name stays too long to match a topic.

@@ -14,7 +14,6 @@ import { toHex } from '../../std/hex.ts';
 import type { ScramCredentialChanges } from '../cluster/changes/alter-scram-credentials.ts';
 import type { Outcome } from '../cluster/controller/change-outcomes.ts';
 import { notAllowed, refuse } from '../cluster/controller/change-outcomes.ts';
-import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
@@ -35,10 +34,7 @@ export function alterUserScramCredentialsHandler({ cluster, audit }: HandlerServ
           return { user, errorCode, errorMessage };
         }),
       });
-      const refusal = context.isAllowed(CLUSTER.alter)
-        ? securityLevelRefusal(cluster.image)
-        : notAllowed(CLUSTER.alter);
-      if (refusal !== undefined) return answer(() => refusal);
+      if (!context.isAllowed(CLUSTER.alter)) return answer(() => notAllowed(CLUSTER.alter));
       const refusals = refusalsOf(request);
       const changes = changesOf(request, refusals);
       const changed = await cluster.change<'alterScramCredentials'>(

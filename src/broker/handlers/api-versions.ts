@@ -36,11 +36,9 @@ export function apiVersionsHandler(table: HandlerTable, { cluster }: Pick<Handle
 }
 
 function featuresOf(featureLevel: number, apiVersion: number) {
-  const supportedFeatures = FEATURES.map(({ name, versions }) => ({
-    name,
-    minVersion: versions[0]!,
-    maxVersion: versions.at(-1)!,
-  })).filter(({ minVersion, maxVersion }) => maxVersion > 0 && (minVersion > 0 || apiVersion >= 4));
+  const supportedFeatures = FEATURES.filter(
+    ({ minVersion, maxVersion }) => maxVersion > 0 && (minVersion > 0 || apiVersion >= 4),
+  );
   const finalizedFeatures = FEATURES.map((feature) => {
     const version = versionAt(feature, featureLevel);
     return { name: feature.name, maxVersionLevel: version, minVersionLevel: version };

@@ -36,7 +36,7 @@ export function describeTopicConfigs(
   const isShown = (name: TopicConfigName): boolean =>
     TOPIC_CONFIGS[name].defaultText !== null || topicConfigs.has(name);
   return (Object.keys(TOPIC_CONFIGS) as TopicConfigName[]).filter(isShown).map((name) =>
-    toEntry(cluster, name, TOPIC_CONFIGS[name], topicConfigCandidates(name, layers), {
+    toEntry(name, TOPIC_CONFIGS[name], topicConfigCandidates(name, layers), {
       readOnly: false,
       ownSource: CONFIG_SOURCE.topic,
     }),
@@ -56,7 +56,7 @@ export function describeGroupConfigs(
         ? propertyCandidates({ cluster, config }, `group.${name}`)
         : [{ name, value: definition.defaultText!, source: CONFIG_SOURCE.default }];
     if (value !== undefined) candidates.unshift({ name, value, source: CONFIG_SOURCE.group });
-    const entry = toEntry(cluster, name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.group });
+    const entry = toEntry(name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.group });
     if (value === undefined || !isGroupTime(name)) return entry;
     const beyond = outOfBounds(name, Number(value), config);
     const why = beyond && `It is ${beyond}, so ${boundedTime(name, value, config)} applies`;
@@ -66,7 +66,7 @@ export function describeGroupConfigs(
 
 export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>): ConfigEntry[] {
   const ofAll = (Object.keys(BROKER_PROPERTIES) as BrokerPropertyName[]).map((name) =>
-    toEntry(cluster, name, BROKER_PROPERTIES[name], propertyCandidates({ cluster, config }, name), {
+    toEntry(name, BROKER_PROPERTIES[name], propertyCandidates({ cluster, config }, name), {
       readOnly: !DYNAMIC_BROKER_PROPERTIES.has(name),
       ownSource: CONFIG_SOURCE.dynamicBroker,
     }),
@@ -75,7 +75,6 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
     .filter((name) => !Object.hasOwn(BROKER_PROPERTIES, name))
     .map((name) =>
       toEntry(
-        cluster,
         name,
         definitionOf(name)!,
         [{ name, value: writtenValue(config, name)!, source: CONFIG_SOURCE.brokerFile }],
@@ -85,7 +84,7 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
   const own = Object.entries(PER_BROKER_CONFIGS).map(([name, definition]) => {
     const value = cluster.image.brokerConfigs.get(`${cluster.brokerId}`)?.get(name);
     const candidates = value === undefined ? [] : [{ name, value, source: CONFIG_SOURCE.dynamicBroker }];
-    return toEntry(cluster, name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.dynamicBroker });
+    return toEntry(name, definition, candidates, { readOnly: false, ownSource: CONFIG_SOURCE.dynamicBroker });
   });
   const inert = describeClusterDefaults({ cluster }).filter(({ name }) => !Object.hasOwn(BROKER_PROPERTIES, name));
   return [...ofAll, ...ofListeners, ...own, ...inert];
@@ -123,7 +122,7 @@ function writtenValue({ references, fileValues }: HandlerServices['config'], nam
 export function describeClusterDefaults({ cluster }: Pick<HandlerServices, 'cluster'>): ConfigEntry[] {
   const dynamic = cluster.image.brokerConfigs.get('') ?? new Map<string, string>();
   return [...dynamic].map(([name, value]) =>
-    toEntry(cluster, name, CLUSTER_CONFIGS[name]!, [{ name, value, source: CONFIG_SOURCE.dynamicClusterDefault }], {
+    toEntry(name, CLUSTER_CONFIGS[name]!, [{ name, value, source: CONFIG_SOURCE.dynamicClusterDefault }], {
       readOnly: false,
       ownSource: CONFIG_SOURCE.dynamicClusterDefault,
     }),
@@ -131,7 +130,6 @@ export function describeClusterDefaults({ cluster }: Pick<HandlerServices, 'clus
 }
 
 function toEntry(
-  { image }: HandlerServices['cluster'],
   name: string,
   definition: ConfigDefinition<unknown>,
   candidates: readonly ConfigCandidate[],
@@ -140,8 +138,7 @@ function toEntry(
   const effective = candidates[0];
   const isSet = effective !== undefined && effective.source !== CONFIG_SOURCE.default;
   // An unresolved reference cannot be parsed.
-  const why =
-    isSet && !effective.value.includes('${') ? whyNoEffect(definition, effective.value, image.featureLevel) : undefined;
+  const why = isSet && !effective.value.includes('${') ? whyNoEffect(definition, effective.value) : undefined;
   const isSensitive = definition.isSecret === true;
   return {
     name,

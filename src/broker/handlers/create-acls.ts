@@ -4,7 +4,6 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { createAclsApi } from '../../kafka-protocol/messages/create-acls.ts';
-import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { type Acl, describeAcl } from '../security/acl.ts';
 import { CLUSTER } from '../security/rights.ts';
@@ -16,7 +15,7 @@ export function createAclsHandler({ cluster, config, audit }: HandlerServices): 
     api: createAclsApi,
     access: [CLUSTER.alter],
     async handle({ creations }, context) {
-      const refusal = aclsRefusal(config, context, CLUSTER.alter) ?? securityLevelRefusal(cluster.image);
+      const refusal = aclsRefusal(config, context, CLUSTER.alter);
       if (refusal !== undefined) return { throttleTimeMs: 0, results: creations.map(() => refusal) };
       const acls = creations.map(
         (each): Acl => ({

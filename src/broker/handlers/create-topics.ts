@@ -59,8 +59,7 @@ export function createTopicsHandler(services: HandlerServices): AnyHandler {
       if (created.length > 0 && !validateOnly) {
         services.audit.changed(context, 'topics', { created: created.map(({ name }) => name) });
         for (const { name, configs } of accepted) {
-          if (outcomes.get(name)?.errorCode === ErrorCode.NONE)
-            logInertConfigs(services.log, name, configs, { featureLevel: services.cluster.image.featureLevel });
+          if (outcomes.get(name)?.errorCode === ErrorCode.NONE) logInertConfigs(services.log, name, configs);
         }
       }
       const topics: TopicResponse[] = [];

@@ -2,7 +2,6 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { deleteAclsApi } from '../../kafka-protocol/messages/delete-acls.ts';
 import type { DeletedAcls } from '../cluster/changes/alter-acls.ts';
-import { securityLevelRefusal } from '../cluster/controller/level-refusals.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { describeAcl } from '../security/acl.ts';
 import { filterProblem } from '../security/acl-filter.ts';
@@ -19,7 +18,6 @@ export function deleteAclsHandler({ cluster, config, audit }: HandlerServices): 
       const problem = filters.map(filterProblem).find((each) => each !== undefined);
       const refusal =
         aclsRefusal(config, context, CLUSTER.alter) ??
-        securityLevelRefusal(cluster.image) ??
         (problem === undefined ? undefined : { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem });
       if (refusal !== undefined) return respond(filters.map(() => ({ ...refusal, acls: [] })));
       const options = { timeoutMs: ACLS_TIMEOUT_MS, asker: context.asker };

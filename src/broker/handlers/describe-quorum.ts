@@ -46,9 +46,6 @@ export function describeQuorumHandler(services: HandlerServices): AnyHandler {
         };
       }
       const report = await reporter.report(CONTROLLER_WAIT_MS, () => context.isClosed);
-      if (report === 'tooOld') {
-        return failed(ErrorCode.UNSUPPORTED_VERSION, 'The controller runs an older release: finish the upgrade');
-      }
       if (report === 'noController') {
         return failed(ErrorCode.REQUEST_TIMED_OUT, 'This broker cannot reach a controller: run flotilla doctor');
       }

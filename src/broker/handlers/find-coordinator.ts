@@ -54,7 +54,6 @@ async function locate(coordinator: Coordinator | undefined, context: RequestCont
   if (coordinator === undefined) {
     return failed(ErrorCode.UNSUPPORTED_VERSION, 'Only consumer groups and transactional ids have a coordinator');
   }
-  if (coordinator.obstacle !== undefined) return failed(ErrorCode.COORDINATOR_NOT_AVAILABLE, coordinator.obstacle);
   const broker = await coordinator.locate(key, context.listener, getsPresumedLeaders(findCoordinatorApi.key, context));
   if (typeof broker === 'number') return failed(broker, 'The coordinator is being elected');
   return {

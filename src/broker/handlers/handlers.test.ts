@@ -3,7 +3,7 @@ import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { basicHandlers } from '../../../test/fakes/kafka-handlers.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 
 let broker: FakeBroker;
@@ -58,21 +58,14 @@ describe('Features', () => {
   test('are reported as supported by this broker and as finalized in the cluster', async () => {
     const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' };
     const release = { name: 'metadata.version', maxVersionLevel: 30, minVersionLevel: 30 };
-    broker.featureLevel = 1;
+    const level = { name: 'flotilla.level', maxVersionLevel: FLOOR_LEVEL, minVersionLevel: FLOOR_LEVEL };
     expect(await ask(18, 3, software)).toMatchObject({
       supportedFeatures: [
-        { name: 'flotilla.level', minVersion: 1, maxVersion: HIGHEST_FEATURE_LEVEL },
+        { name: 'flotilla.level', minVersion: FLOOR_LEVEL, maxVersion: HIGHEST_FEATURE_LEVEL },
         { name: 'metadata.version', minVersion: 30, maxVersion: 30 },
       ],
-      finalizedFeatures: [{ name: 'flotilla.level', maxVersionLevel: 1, minVersionLevel: 1 }, release],
-      finalizedFeaturesEpoch: 1,
+      finalizedFeaturesEpoch: FLOOR_LEVEL,
     });
-    broker.featureLevel = 2;
-    expect(await ask(18, 4, software)).toMatchObject({
-      finalizedFeatures: [{ name: 'flotilla.level', maxVersionLevel: 2, minVersionLevel: 2 }, release],
-      finalizedFeaturesEpoch: 2,
-    });
-    broker.featureLevel = 8;
     expect(await ask(18, 4, software)).toMatchObject({
       supportedFeatures: [
         {},
@@ -81,21 +74,20 @@ describe('Features', () => {
         { name: 'transaction.version', minVersion: 0, maxVersion: 2 },
         {},
       ],
-      finalizedFeatures: [{}, { name: 'transaction.version', maxVersionLevel: 2 }, release],
+      finalizedFeatures: [level, {}, {}, { name: 'transaction.version', maxVersionLevel: 2 }, release],
     });
   });
 
   test('are raised with the feature level of the cluster, and never go down', async () => {
-    expect(await updateFeatures(update('flotilla.level', 1), update('flotilla.level', 2))).toMatchObject([
-      { errorCode: ErrorCode.NONE },
-      { errorCode: ErrorCode.NONE },
-    ]);
-    expect(broker.raises).toEqual([{ level: 2, validateOnly: false }]);
+    expect(
+      await updateFeatures(update('flotilla.level', FLOOR_LEVEL), update('flotilla.level', HIGHEST_FEATURE_LEVEL)),
+    ).toMatchObject([{ errorCode: ErrorCode.NONE }, { errorCode: ErrorCode.NONE }]);
+    expect(broker.raises).toEqual([{ level: HIGHEST_FEATURE_LEVEL, validateOnly: false }]);
     for (const [refused, reason] of [
       [update('other.version', 7), 'The feature is unknown'],
       [update('flotilla.level', 99), `up to ${HIGHEST_FEATURE_LEVEL}`],
       [update('flotilla.level', 0, 3), 'downgrades are not supported'],
-      [update('flotilla.level', 2, 2), 'not a downgrade'],
+      [update('flotilla.level', HIGHEST_FEATURE_LEVEL, 2), 'not a downgrade'],
     ] as const) {
       const [result] = await updateFeatures(refused);
       expect(result).toMatchObject({ feature: refused.feature, errorCode: ErrorCode.INVALID_UPDATE_VERSION });
@@ -106,7 +98,7 @@ describe('Features', () => {
 
   test('stay unchanged, with the reason, when a broker does not support the level', async () => {
     broker.clusterOutcome = { errorCode: ErrorCode.INVALID_UPDATE_VERSION, errorMessage: 'Broker 3' };
-    expect(await updateFeatures(update('flotilla.level', 2))).toEqual([
+    expect(await updateFeatures(update('flotilla.level', HIGHEST_FEATURE_LEVEL))).toEqual([
       { feature: 'flotilla.level', ...broker.clusterOutcome },
     ]);
     expect(await ask(64, 0, { brokerId: 3 })).toMatchObject(broker.clusterOutcome);
@@ -311,11 +303,10 @@ describe('Produce', () => {
     }
   });
 
-  test('rejects invalid acks and transactions without touching the log', async () => {
+  test('rejects invalid acks without touching the log', async () => {
     broker.addTopic('a', [1]);
     const error = async (body: object) => (await ask(0, 9, body)).responses[0].partitionResponses[0].errorCode;
     expect(await error(request(2, { a: [0] }))).toBe(ErrorCode.INVALID_REQUIRED_ACKS);
-    expect(await error(request(-1, { a: [0] }, 'tx'))).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     expect(broker.partition('a').produced).toEqual([]);
   });
 
@@ -656,7 +647,7 @@ describe('AlterConfigs', () => {
       ],
       validateOnly: false,
     });
-    expect(responses.map(({ errorCode }: { errorCode: number }) => errorCode)).toEqual([0, 40, 0, 42, 40, 42, 42, 35]);
+    expect(responses.map(({ errorCode }: { errorCode: number }) => errorCode)).toEqual([0, 40, 0, 42, 40, 42, 42, 0]);
     expect(broker.changes).toEqual([
       {
         resource: 'topic',
@@ -667,6 +658,11 @@ describe('AlterConfigs', () => {
         resource: 'broker',
         resourceName: '',
         operations: [{ name: 'log.retention.ms', operation: 'set', value: '5' }],
+      },
+      {
+        resource: 'group',
+        resourceName: 'g',
+        operations: [{ name: 'consumer.session.timeout.ms', operation: 'set', value: '50000' }],
       },
     ]);
   });

@@ -12,10 +12,10 @@ export function logInertConfigs(
   log: Log,
   name: string,
   configs: readonly { readonly name: string; readonly value: string | null }[],
-  { resource = 'topic', featureLevel }: { resource?: ConfigChange['resource']; featureLevel?: number } = {},
+  resource: ConfigChange['resource'] = 'topic',
 ): void {
   const set = configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const]));
-  const sentences = withoutEffect(DEFINITIONS[resource], set, featureLevel);
+  const sentences = withoutEffect(DEFINITIONS[resource], set);
   const fields = resource === 'broker' ? {} : { [resource]: name };
   if (sentences.length > 0) log.warn(fields, `Config ${sentences.join('. Config ')}`);
 }

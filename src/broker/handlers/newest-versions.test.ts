@@ -13,7 +13,7 @@ import { produceApi } from '../../kafka-protocol/messages/produce.ts';
 import { updateFeaturesApi } from '../../kafka-protocol/messages/update-features.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { offset } from '../../std/brands.ts';
-import { LEVEL } from '../../std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 
 let broker: FakeBroker;
 beforeEach(() => {
@@ -112,7 +112,7 @@ describe('UpdateFeatures 2', () => {
     ['metadata.version', 31, 'read-only'],
     ['streams.version', 1, 'does not have this feature'],
   ])('changes nothing if it also asks for %s %i', async (feature, version, reason) => {
-    expect(await update(['group.version', 1], [feature, version])).toMatchObject({
+    expect(await update(['flotilla.level', HIGHEST_FEATURE_LEVEL], [feature, version])).toMatchObject({
       errorCode: ErrorCode.INVALID_UPDATE_VERSION,
       errorMessage: expect.stringContaining(reason),
     });
@@ -120,12 +120,19 @@ describe('UpdateFeatures 2', () => {
   });
 
   test('accepts the current versions, and reports the outcome of the raise', async () => {
-    expect(await update(['group.version', 1], ['metadata.version', 30], ['streams.version', 0])).toMatchObject({
+    expect(
+      await update(
+        ['flotilla.level', HIGHEST_FEATURE_LEVEL],
+        ['group.version', 1],
+        ['metadata.version', 30],
+        ['streams.version', 0],
+      ),
+    ).toMatchObject({
       errorCode: 0,
     });
-    expect(broker.raises).toEqual([{ level: LEVEL.consumerGroups, validateOnly: false }]);
+    expect(broker.raises).toEqual([{ level: HIGHEST_FEATURE_LEVEL, validateOnly: false }]);
     broker.clusterOutcome = { errorCode: ErrorCode.INVALID_UPDATE_VERSION, errorMessage: 'Broker 3 is too old' };
-    expect(await update(['group.version', 1])).toMatchObject(broker.clusterOutcome);
+    expect(await update(['flotilla.level', HIGHEST_FEATURE_LEVEL])).toMatchObject(broker.clusterOutcome);
   });
 });
 
@@ -162,11 +169,6 @@ describe('DescribeQuorum', () => {
     expect(await ask('t')).toMatchObject({
       topics: [{ partitions: [{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }] }],
     });
-  });
-
-  test('is unsupported while the controller runs an older release', async () => {
-    broker.services.raft.featureLevelOf = () => LEVEL.hosts;
-    expect(await ask('__cluster_metadata')).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION });
   });
 });
 

@@ -12,13 +12,11 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type ProduceRequest, type ProduceResponse, produceApi } from '../../kafka-protocol/messages/produce.ts';
 import { assert } from '../../std/assert.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata/metadata-image.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { mayReuseSequences } from '../network/known-clients.ts';
 import { storedProducerId, storedRecordCount } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
-import { TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
 import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
 import { mayBeFalseDuplicate } from './false-duplicates.ts';
 import type { HandlerServices, RecordCounters } from './handler-services.ts';
@@ -69,7 +67,7 @@ function produce(
 ): void {
   const { cluster } = services;
   const { acks } = request;
-  const refusal = refusalOf(services, request, context) ?? refusalOfAll(services);
+  const refusal = refusalOf(request, context) ?? refusalOfAll(services);
   const options: ProduceOptions | undefined =
     refusal === undefined && isAcks(acks)
       ? {
@@ -159,7 +157,6 @@ function isAcks(acks: number): acks is -1 | 0 | 1 {
 }
 
 function refusalOf(
-  { cluster }: HandlerServices,
   request: ProduceRequest,
   context: RequestContext,
 ): { errorCode: ErrorCode; message: string | null } | undefined {
@@ -169,10 +166,6 @@ function refusalOf(
   if (request.transactionalId !== null) {
     const { errorCode } = TRANSACTIONAL_ID.write;
     if (!context.isAllowed(TRANSACTIONAL_ID.write, request.transactionalId)) return { errorCode, message: null };
-    if (cluster.image.featureLevel < LEVEL.transactions) {
-      // A coordinator has accepted the producer, so this broker's metadata is outdated.
-      return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, message: TRANSACTIONS_NEED_LEVEL };
-    }
   }
   return undefined;
 }

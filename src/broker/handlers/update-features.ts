@@ -8,7 +8,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { updateFeaturesApi } from '../../kafka-protocol/messages/update-features.ts';
 import type { Outcome } from '../cluster/controller/change-outcomes.ts';
 import { OK, refuse } from '../cluster/controller/change-outcomes.ts';
-import { FEATURES, levelOf, METADATA_VERSION, versionAt } from '../cluster/metadata/features.ts';
+import { FEATURES, METADATA_VERSION, versionAt } from '../cluster/metadata/features.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
@@ -63,8 +63,8 @@ function neededLevel(
       'It is read-only, and names the Kafka release that is served. To finish an upgrade, run flotilla cluster raise',
     );
   }
-  if (feature.versions.at(-1) === 0) return no('Flotilla does not have this feature');
+  if (feature.maxVersion === 0) return no('Flotilla does not have this feature');
   if (version < current) return no(`The current version is ${current}, and downgrades are not supported`);
   if (update.upgradeType !== UPGRADE) return no(`The current version is ${current}, so this is not a downgrade`);
-  return levelOf(feature, version) ?? no(`This broker supports versions up to ${Math.max(...feature.versions)}`);
+  return version <= feature.maxVersion ? version : no(`This broker supports versions up to ${feature.maxVersion}`);
 }

@@ -14,7 +14,6 @@ const upsertion = { name: 'alice', mechanism: 1, iterations: 4096, salt: SALT, s
 let broker: FakeBroker;
 beforeEach(() => {
   broker = new FakeBroker();
-  broker.featureLevel = 6;
 });
 const errorsOf = async (request: object) => {
   const handler = alterUserScramCredentialsHandler(broker.services);

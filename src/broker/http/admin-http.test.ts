@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import type { LeaderAnnouncement, RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId, groupId, METADATA_GROUP_ID, replicaId, term } from '../../std/brands.ts';
+import { FLOOR_LEVEL } from '../../std/feature-level.ts';
 import { AdminHttp } from './admin-http.ts';
 
 let broker: FakeBroker;
@@ -135,7 +136,7 @@ describe('AdminHttp', () => {
       nodeId: 1,
       version: 'development',
       session: 4,
-      featureLevel: 1,
+      featureLevel: FLOOR_LEVEL,
       openListeners: [],
       clusterId: 'cluster-1',
       controllerId: 2,

@@ -7,7 +7,7 @@ export function registerGatewayMetrics(registry: Registry, { gateway }: MetricSo
     gateway_forwarded_requests_total: ['Requests forwarded to leaders on other brokers', 'forwardedRequests'],
     gateway_retried_batches_total: ['Batches sent again after a leader failed or rejected them', 'retriedBatches'],
     gateway_unprotected_requests_total: [
-      'Produce requests of kafkajs clients that have no gateway, because they are exempt or the feature level is below 9',
+      'Produce requests of kafkajs clients that have no gateway, because they are exempt',
       'unprotectedRequests',
     ],
   } as const;

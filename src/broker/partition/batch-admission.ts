@@ -11,7 +11,6 @@ import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../kafka-protocol/records.ts'
 import { runAtMax } from '../../kafka-protocol/run-at-header.ts';
 import { majority } from '../../raft/core/quorum.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import { confirmDuplicate, needsConfirmation } from './confirm-duplicate.ts';
 import { admitIds } from './jobs/admit-ids.ts';
@@ -44,7 +43,6 @@ export interface BatchAdmissionOptions {
   readonly transactions: LedTransactions;
   readonly metrics: ProduceMetrics;
   readonly settings: () => TopicSettings;
-  readonly featureLevel: () => number;
   /** compression.validation.enable */
   readonly validatesCompressed: boolean;
   /** The time for the next command. Undefined while the time is uncertain. */
@@ -124,10 +122,8 @@ export class BatchAdmission {
     const settings = this.#options.settings();
     const limits = this.#limitsOf(settings, options.apiVersion);
     const arrived: ArrivedBatch = { records, limits, options, done };
-    const { compression } = settings;
-    const target = compression && this.#options.featureLevel() >= LEVEL.recompression ? compression : undefined;
     this.#line ??= this.#createLine();
-    this.#line.add(arrived, target);
+    this.#line.add(arrived, settings.compression);
   }
 
   #limitsOf(settings: TopicSettings, produceVersion: number): InspectionLimits {
@@ -180,8 +176,7 @@ export class BatchAdmission {
         'A broker is near max.producer.states; retry later, and reuse one producer instead of creating many',
       );
     }
-    const { featureLevel, idTermsFor } = this.#options;
-    const ids = options.jobIds && admitIds(options.jobIds, batch, featureLevel(), idTermsFor);
+    const ids = options.jobIds && admitIds(options.jobIds, batch, this.#options.idTermsFor);
     if (ids !== undefined && 'errorCode' in ids) return refuse(ids.errorCode, ids.message);
     const { maxTimestamp } = inspection;
     const isLogAppendTime = limits.logAppendTime;
@@ -283,12 +278,7 @@ export class BatchAdmission {
           message: 'The producer is unknown to this partition, and an earlier batch may still be in flight',
         };
       case 'resumes':
-        if (this.#options.featureLevel() >= LEVEL.resumingProducers) return { kind: 'resuming' };
-        return {
-          kind: 'refused',
-          errorCode: ErrorCode.UNKNOWN_PRODUCER_ID,
-          message: 'The producer is unknown to this partition; below feature level 2 it must start at sequence 0',
-        };
+        return { kind: 'resuming' };
     }
   }
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { batchesCommand, testBatch } from '../../../test/support/partition-fixture.ts';
+import { encodeExpireProducers } from '../../../test/support/stored-commands.ts';
 import {
   decodePartitionCommand,
   encodeBatchesHeader,
-  encodeExpireProducers,
   encodeExtensionHeader,
   encodeMoveLogStart,
 } from './partition-command.ts';

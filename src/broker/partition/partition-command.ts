@@ -142,13 +142,6 @@ export function encodeMoveLogStart(timeMs: number, to: number): Uint8Array {
   return bytes;
 }
 
-export function encodeExpireProducers(timeMs: number, beforeMs: number, beforeOffset: number): Uint8Array {
-  const bytes = commandHeader(KIND.expireProducers, timeMs, 16);
-  writeInt64(bytes, COMMON_BYTES, beforeMs);
-  writeInt64(bytes, COMMON_BYTES + 8, beforeOffset);
-  return bytes;
-}
-
 export function encodeEvictProducers(timeMs: number, beforeMs: number, appliedIndex: number): Uint8Array {
   const bytes = commandHeader(KIND.evictProducers, timeMs, 16);
   writeInt64(bytes, COMMON_BYTES, beforeMs);
@@ -162,8 +155,11 @@ export function encodeExported(timeMs: number, next: number): Uint8Array {
   return bytes;
 }
 
-export function encodeTierCommand(command: TierCommand): Uint8Array {
-  const { kind, timeMs } = command;
+/** Only stored logs have `swept`. */
+export type ProposedTierCommand = Exclude<TierCommand, { kind: 'swept' }>;
+
+export function encodeTierCommand(command: ProposedTierCommand): Uint8Array {
+  const { timeMs } = command;
   switch (command.kind) {
     case 'tiered': {
       const bytes = commandHeader(KIND.tiered, timeMs, 8 + EXTENT_ROW_BYTES);
@@ -171,10 +167,9 @@ export function encodeTierCommand(command: TierCommand): Uint8Array {
       writeExtent(bytes, COMMON_BYTES + 8, command.extent);
       return bytes;
     }
-    case 'released':
-    case 'swept': {
-      const bytes = commandHeader(KIND[kind], timeMs, 8);
-      writeInt64(bytes, COMMON_BYTES, command.kind === 'released' ? command.to : command.throughIndex);
+    case 'released': {
+      const bytes = commandHeader(KIND.released, timeMs, 8);
+      writeInt64(bytes, COMMON_BYTES, command.to);
       return bytes;
     }
     case 'removed': {

@@ -41,11 +41,11 @@ export interface ProduceOptions {
   /** Version of the Produce request: zstd needs 7. */
   readonly apiVersion: number;
   readonly transactionalId?: string | null;
-  /** Undefined if an older broker forwarded the request. */
+  /** May be undefined for a forwarded batch without a producer id. */
   readonly client?: NamedClient | undefined;
   /** When the request reached the cluster, on this broker's monotonic clock. Defaults to now. */
   readonly waitingSinceMs?: number | undefined;
-  /** Set to deduplicate an idempotent batch by content. Requires feature level 9. */
+  /** Set to deduplicate an idempotent batch by content. */
   readonly content?: BatchContent | undefined;
   /** The ids that the batch claims, not yet validated. See kafka-protocol/id-claims.ts. */
   readonly jobIds?: Uint8Array | undefined;

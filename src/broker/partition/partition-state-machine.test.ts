@@ -6,6 +6,7 @@ import {
   type StoredBatch,
   testBatch,
 } from '../../../test/support/partition-fixture.ts';
+import { encodeEndsBy, encodeExpireProducers } from '../../../test/support/stored-commands.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { CatchUpDataError } from '../../raft/catch-up-data-error.ts';
@@ -16,9 +17,9 @@ import { SeededRandom } from '../../std/seeded-random.ts';
 import { PartitionDamageError } from './log/partition-damage-error.ts';
 import { storedLeaderEpoch } from './log/stored-batch.ts';
 import { encodeProducers } from './partition-checkpoint.ts';
-import { encodeBatchesHeader, encodeCompactionCommand, encodeExpireProducers } from './partition-command.ts';
+import { encodeBatchesHeader, encodeCompactionCommand } from './partition-command.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
-import { encodeEndTransactions, encodeTransactionalHeader } from './transactions/transaction-command.ts';
+import { encodeTransactionalHeader } from './transactions/transaction-command.ts';
 
 const DIRECTORY = 'topics/orders-3.7';
 
@@ -30,7 +31,7 @@ function randomCommand(random: SeededRandom, step: number, endOffset: number): U
     const identity = { producerId, producerEpoch: 0, number };
     if (random.chance(0.5)) {
       const end = { ...identity, isCommitted: random.chance(0.5), coordinatorTerm: 1 };
-      return encodeEndTransactions(timeMs, timeMs, [end]);
+      return encodeEndsBy(timeMs, timeMs, [end]);
     }
     const options = { producerId, producerEpoch: 0, baseSequence: random.below(4), isTransactional: true };
     return Buffer.concat([encodeTransactionalHeader(timeMs, [number], random.chance(0.5)), testBatch({ options })]);

@@ -523,8 +523,8 @@ export class PartitionStateMachine implements StateMachine {
   /** Frees the expired segments, and makes sure that a restart finds the log end at which the copy starts. */
   async #prepareForCopy({ keepOld }: CatchUpStream, { plan }: BeginPiece): Promise<void> {
     const { log } = this;
-    const { savesCopies, budgets } = this.#resources;
-    if (plan === undefined || keepOld === undefined || this.#index === 0 || !savesCopies()) return;
+    const { budgets } = this.#resources;
+    if (plan === undefined || keepOld === undefined || this.#index === 0) return;
     // Tiered records are kept if this replica does not know their objects.
     const freeTo = Math.max(plan.logStartOffset, Math.min(plan.commonStartOffset, this.#tier.endOffset ?? 0));
     const isLong = plan.dataBytes >= budgets.copySaveBytes;

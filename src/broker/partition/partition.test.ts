@@ -8,7 +8,6 @@ import { iterateBatches, RecordBatch } from '../../kafka-protocol/record-batch.t
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { brokerId, logIndex, offset, term } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { Partition } from './partition.ts';
@@ -45,12 +44,10 @@ let fixture: PartitionFixture;
 let group: FakeRaftGroup;
 let partition: Partition;
 let settings: TopicSettings;
-let featureLevel: number;
 let hold: RetentionHold;
 
 beforeEach(async () => {
   settings = SETTINGS;
-  featureLevel = 2;
   fixture = new PartitionFixture();
   await fixture.start();
   group = new FakeRaftGroup(fixture.stateMachine);
@@ -65,7 +62,6 @@ function openPartition(restored?: RestoredRecords): Partition {
     group,
     settings: () => settings,
     producerIdExpirationMs: 5_000,
-    featureLevel: () => featureLevel,
   });
 }
 
@@ -103,17 +99,13 @@ describe('produce', () => {
     expect(partition.metrics).toMatchObject({ recordsIn: 4, batchesIn: 3, batchesRejected: 0 });
   });
 
-  it("stores a batch with the topic's codec only from the feature level on, and stamps it afterwards", async () => {
+  it("stores a batch with the topic's codec, and stamps it afterwards", async () => {
     settings = { ...SETTINGS, timestampType: 'LogAppendTime', compression: { type: 'gzip', level: 1 } };
-    for (const level of [LEVEL.recompression - 1, LEVEL.recompression]) {
-      featureLevel = level;
-      produce(testBatch());
-      await fixture.time.runUntilTrue(() => group.proposals.length > 0, 1_000);
-      group.commit();
-    }
+    produce(testBatch());
+    await fixture.time.runUntilTrue(() => group.proposals.length > 0, 1_000);
+    group.commit();
     const stored = [...iterateBatches(Buffer.concat((await read(0)).records))];
     expect(stored.map((batch) => [batch.codec, batch.isLogAppendTime, batch.isCrcValid()])).toEqual([
-      [Codec.none, true, true],
       [Codec.gzip, true, true],
     ]);
   });
@@ -401,16 +393,6 @@ describe('a producer that the partition does not know', () => {
       [0, 1],
     ]);
   });
-
-  it('must start at sequence 0 below feature level 2', async () => {
-    featureLevel = 1;
-    await fixture.time.runFor(1_000);
-    expect(await outcomeOf(sequenced(7))).toEqual([[ErrorCode.UNKNOWN_PRODUCER_ID, -1]]);
-    expect(await outcomeOf(sequenced(0), sequenced(1))).toEqual([
-      [0, 0],
-      [0, 1],
-    ]);
-  });
 });
 
 describe('a leader that is not ready', () => {
@@ -588,7 +570,6 @@ describe('the log start', () => {
 
   it('waits for the Iceberg export, whose progress survives a checkpoint', async () => {
     settings = { ...SETTINGS, isExported: true };
-    featureLevel = 3;
     produce(testBatch({ records: 2, timestampMs: 50_000 }));
     await turn();
     group.commit();
@@ -623,12 +604,6 @@ describe('the log start', () => {
     partition.maintain(fixture.time.wallMs() + 60_000);
     group.commit();
     expect(partition.logStartOffset).toBe(3);
-  });
-
-  it('does not record export progress below feature level 3', () => {
-    featureLevel = 2;
-    partition.noteExported(0);
-    expect(group.proposals).toEqual([]);
   });
 
   it('is never moved by a follower', () => {
@@ -671,21 +646,6 @@ describe('producers', () => {
     partition.maintain(6_001);
     group.commit();
     expect(partition.producerCount).toBe(0);
-  });
-
-  it('stay bounded: a command drops the least recently used', async () => {
-    for (let id = 0; id < 8_000; id++) {
-      produce(testBatch({ options: { producerId: id, producerEpoch: 0, baseSequence: 0 } }));
-      if (id % 1_000 === 999) await turn();
-      group.commit();
-    }
-    expect(partition.producerCount).toBe(8_000);
-    produce(testBatch({ options: { producerId: 9_000, producerEpoch: 0, baseSequence: 0 } }));
-    await turn();
-    group.commit();
-    expect(partition.producerCount).toBe(6_001);
-    expect(fixture.stateMachine.producers.has(1_999)).toBe(false);
-    expect(fixture.stateMachine.producers.has(2_000)).toBe(true);
   });
 });
 

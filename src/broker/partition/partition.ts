@@ -178,7 +178,6 @@ export class Partition implements PartitionLog {
       stateMachine: options.stateMachine,
       clock,
       expirationMs: options.producerIdExpirationMs,
-      featureLevel: this.#featureLevel,
       nextTimeMs: () => this.#nextTimeMs(),
       ledMs: () => {
         this.#noteLeadership();
@@ -194,7 +193,6 @@ export class Partition implements PartitionLog {
       timers,
       budgets: options.resources.budgets,
       settings: options.settings,
-      featureLevel: this.#featureLevel,
       // With tiering on, only local copies are deleted. With it off, the records in the bucket are.
       confirmSettings: (done) => (options.settings().remoteStorage.isEnabled ? confirmSettings : confirmDeletion)(done),
       confirm: options.confirmTiered,
@@ -207,7 +205,6 @@ export class Partition implements PartitionLog {
       clock,
       budgets: options.resources.budgets,
       settings: options.settings,
-      featureLevel: this.#featureLevel,
       confirmSettings: confirmDeletion,
       isReady: () => this.isReady,
       exportedOffset: () => this.exportedOffset,
@@ -223,7 +220,6 @@ export class Partition implements PartitionLog {
       partition: options.partition,
       clock,
       timers,
-      featureLevel: this.#featureLevel,
       nextTimeMs: () => this.#nextTimeMs(),
     });
     this.#admission = new BatchAdmission({
@@ -236,7 +232,6 @@ export class Partition implements PartitionLog {
       transactions: this.#transactions,
       metrics: this.metrics,
       settings: options.settings,
-      featureLevel: this.#featureLevel,
       validatesCompressed: options.validatesCompressed,
       nextTimeMs: () => this.#nextTimeMs(),
       noteLeadership: () => this.#noteLeadership(),
@@ -479,7 +474,7 @@ export class Partition implements PartitionLog {
   }
 
   noteExported(next: number): void {
-    if (!this.isReady || next === this.exportedOffset || this.#featureLevel() < LEVEL.lake) return;
+    if (!this.isReady || next === this.exportedOffset) return;
     this.group.propose([encodeExported(this.#nextTimeMs() ?? -1, next)], () => undefined);
   }
 

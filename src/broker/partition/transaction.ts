@@ -5,9 +5,6 @@
  * for many transactions, so every message carries the number. A late or duplicate message then cannot affect another.
  */
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { LEVEL } from '../../std/feature-level.ts';
-
-export const TRANSACTIONS_NEED_LEVEL = `Transactions need feature level ${LEVEL.transactions}: run flotilla cluster raise`;
 
 /** From this Produce version on, clients do not send AddPartitionsToTxn first. */
 export const JOINING_SINCE_VERSION = 12;

@@ -62,7 +62,10 @@ function plan(replicas: Replicas, silent?: Member) {
   const hosts = new Hosts(replicas.map(({ member, host }) => ({ ...member, brokerHost: host })));
   return planGroup(
     { groupId, members, expected: [], era: ERA, hosts, hasAllMembers: true },
-    { stores: new Map(present.map(({ member }) => [member.storeId, {}])), replicas: new Map([[groupId, reports]]) },
+    {
+      stores: new Map(present.map(({ member }) => [member.storeId, { metadataIndex: 0 }])),
+      replicas: new Map([[groupId, reports]]),
+    },
     (storeId) => replicas.some(({ fate, member }) => fate === 'lost' && member.storeId === storeId),
   );
 }

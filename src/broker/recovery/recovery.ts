@@ -21,15 +21,15 @@ import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
 import { isController } from '../cluster/cluster.ts';
 import type { ChangeClient } from '../cluster/controller/change-client.ts';
-import { encodeMetadataCommand } from '../cluster/metadata/metadata-command.ts';
+import { encodeMetadataCommand, type MetadataCommand } from '../cluster/metadata/metadata-command.ts';
 import { brokersOf, originOf, type PartitionPlacement, type TopicImage } from '../cluster/metadata/metadata-image.ts';
 import type { MetadataStateMachine } from '../cluster/metadata/metadata-state-machine.ts';
-import { canPauseRetention, pausedTopics } from '../cluster/metadata/paused-retention.ts';
+import { pausedTopics } from '../cluster/metadata/paused-retention.ts';
+import { floorObstacle } from '../cluster/migrations/floor-obstacle.ts';
 import { hostsOf } from '../cluster/placement/hosts.ts';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
@@ -47,6 +47,7 @@ const ADOPTIONS_PER_STEP = 500;
 const ERAS_PER_PLACEMENT = 4;
 
 export interface RecoveryOptions {
+  readonly brokerId: BrokerId;
   readonly raft: RaftGroups & RecoverableGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
@@ -158,11 +159,12 @@ export class Recovery {
   }
 
   async #recover(lostStoreIds: readonly string[], isExecuting: boolean, holdsLossy = false): Promise<RecoveryPlan> {
-    const { image } = this.#options.stateMachine;
+    const { stateMachine, raft } = this.#options;
+    const { image } = stateMachine;
     const fresh = lostStoreIds.filter((storeId) => !image.retiredStores.has(storeId));
     const isLost = (storeId: string): boolean => image.retiredStores.has(storeId) || fresh.includes(storeId);
     const hasController = this.#hasController;
-    const unapplied = hasController ? undefined : this.#options.raft.unappliedCommands(METADATA_GROUP_ID);
+    const unapplied = hasController ? undefined : raft.unappliedCommands(METADATA_GROUP_ID);
     const leaderless = this.#leaderless(await imageAfter(image, unapplied));
     const survey = await this.#survey.take(
       [METADATA_GROUP_ID, ...leaderless.map(({ placement }) => placement.groupId)],
@@ -171,8 +173,9 @@ export class Recovery {
     const metadata = hasController ? undefined : this.#planMetadata(survey, isLost);
     const partitions = this.#planPartitions(leaderless, survey, isLost);
     const hasWork = fresh.length > 0 || [metadata, ...partitions.map(({ plan }) => plan)].some(needsAppointment);
-    const raisesLevel = hasWork && image.featureLevel < LEVEL.recovery;
-    if (raisesLevel) this.#requireLevel(survey, isLost);
+    const raisesLevel = hasWork && stateMachine.isBelowFloor;
+    const obstacle = raisesLevel ? floorObstacle(stateMachine, raft, this.#options.brokerId) : undefined;
+    if (obstacle !== undefined) throw new CommandRefusal(obstacle);
     if (isExecuting && hasWork && this.#areLongOffline(fresh)) {
       if (metadata !== undefined) await this.#recoverMetadata(metadata, fresh);
       else if (fresh.length > 0 || raisesLevel) await this.#retire(fresh);
@@ -187,10 +190,10 @@ export class Recovery {
       lost: [...image.brokers.values()]
         .filter(({ storeId }) => fresh.includes(storeId))
         .map((broker) => ({ broker: broker.brokerId, directoryId: directoryId(broker.storeId) })),
-      raisesLevelTo: raisesLevel ? LEVEL.recovery : null,
+      raisesLevelTo: raisesLevel ? stateMachine.floorLevel : null,
       metadata: metadata === undefined ? null : describeGroup(metadata),
       partitions: partitions.map(describePartition),
-      isRetentionPaused: metadata?.action === 'continue' ? canPauseRetention(image) : pausedTopics(image).length > 0,
+      isRetentionPaused: metadata?.action === 'continue' || pausedTopics(image).length > 0,
     };
   }
 
@@ -314,15 +317,6 @@ export class Recovery {
     });
   }
 
-  #requireLevel(survey: Survey, isLost: (storeId: string) => boolean): void {
-    for (const { brokerId, storeId } of this.#options.stateMachine.image.brokers.values()) {
-      if (isLost(storeId) || survey.stores.has(storeId)) continue;
-      throw new CommandRefusal(
-        `A recovery raises the cluster to feature level ${LEVEL.recovery}, but broker ${brokerId} is not responding or does not support that level. Start it with this version, or list it in --lost`,
-      );
-    }
-  }
-
   async #retire(storeIds: readonly string[]): Promise<void> {
     await this.#options.changes.execute<'retireStores'>(
       { kind: 'retireStores', storeIds, skipsIds: false },
@@ -332,9 +326,12 @@ export class Recovery {
 
   async #recoverMetadata({ action, appointment, broker }: GroupPlan, storeIds: readonly string[]): Promise<void> {
     if (action !== 'continue' || appointment === undefined) return;
-    const command = encodeMetadataCommand({ kind: 'retireStores', storeIds, skipsIds: true }, LEVEL.recovery);
+    const { isBelowFloor, floorLevel: level } = this.#options.stateMachine;
+    const commands: MetadataCommand[] = [{ kind: 'retireStores', storeIds, skipsIds: true }];
+    if (isBelowFloor) commands.unshift({ kind: 'featureLevel', level });
+    const encoded = commands.map((command) => Buffer.concat(encodeMetadataCommand(command, level)).toString('base64'));
     this.#options.log.warn({ broker }, 'The metadata quorum lost its majority; recovering from a surviving replica');
-    await this.#survey.appoint([{ ...appointment, commands: [Buffer.concat(command).toString('base64')] }]);
+    await this.#survey.appoint([{ ...appointment, commands: encoded }]);
   }
 
   async #recoverPartitions(partitions: readonly PlannedPartition[]): Promise<void> {

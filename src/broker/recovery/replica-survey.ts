@@ -30,7 +30,7 @@ const READS_AT_ONCE = 16;
 
 interface SurveyRequest {
   readonly groupIds: readonly GroupId[];
-  /** Unapplied entries count towards the extents. Older brokers ignore this. */
+  /** Unapplied entries count towards the extents. */
   readonly readsLog?: boolean;
 }
 
@@ -58,8 +58,8 @@ export interface LeaderAppointment {
 
 interface SurveyAnswer {
   readonly storeId: string;
-  /** How far the broker has applied the metadata. Older brokers leave this out. */
-  readonly metadataIndex?: number;
+  /** How far the broker has applied the metadata. */
+  readonly metadataIndex: number;
   readonly replicas: readonly SurveyedReplica[];
 }
 
@@ -86,7 +86,6 @@ export class ReplicaSurvey {
     });
   }
 
-  /** Brokers of older versions do not respond. */
   async take(groupIds: readonly GroupId[], { readsLog = false } = {}): Promise<Survey> {
     const request = { groupIds, readsLog };
     const asked = await Promise.allSettled(

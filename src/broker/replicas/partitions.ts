@@ -7,7 +7,6 @@ import { assert } from '../../std/assert.ts';
 import { brokerId, type GroupId, type ReplicaId } from '../../std/brands.ts';
 import type { DueTimes } from '../../std/due-time.ts';
 import type { Environment, TimerHandle } from '../../std/environment.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import type { Thread } from '../../std/thread.ts';
 import { type MetadataImage, originOf, type TopicImage } from '../cluster/metadata/metadata-image.ts';
@@ -109,7 +108,6 @@ export class Partitions {
       tailBytesMax: config['log.tail.cache.bytes'],
       ...(options.filesMax === undefined ? {} : { filesMax: options.filesMax }),
       catchUpFreeBytesMin: config['disk.free.min.bytes'] / 2,
-      savesCopies: () => options.image().featureLevel >= LEVEL.savedCopies,
       catchUpBytesPerSecond: () => throttledRate(options.image().brokerConfigs.get(`${config['node.id']}`)),
       onFailure: (error) => options.onFailure(error),
       onDamage: (error, directory) => {
@@ -154,7 +152,6 @@ export class Partitions {
       log: machine.log,
       bytesPerSecond: config['scrub.bytes.per.second'],
       intervalMs: config['scrub.interval.ms'],
-      featureLevel: () => this.#options.image().featureLevel,
       targets: () => this.#targets.values(),
       targetOf: (group) => this.#targets.get(group),
       checkpointAgain: (group) => driver.checkpointAgain(group),
@@ -169,7 +166,6 @@ export class Partitions {
       clock: machine.clock,
       timers: machine.timers,
       limit: config['max.producer.states'],
-      featureLevel: () => this.#options.image().featureLevel,
       partitions: () => this.#open,
     });
   }

@@ -10,7 +10,6 @@ import { BackgroundTask } from '../../std/background-task.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Disk } from '../../std/disk.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { reserveReplacement } from '../../std/replace-file.ts';
 import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
 import { encodeMetadataState } from '../cluster/metadata/metadata-state-codec.ts';
@@ -75,7 +74,7 @@ export class CheckpointCopier {
   /** Calls `done` once the copy needs no file of a checkpoint that has been replaced by now, or cannot be written. */
   whenCopied(done: () => void): void {
     const { hasWalVolume, image } = this.#options;
-    if (hasWalVolume && image().featureLevel >= LEVEL.checkpointCopy) this.#waiting.push(done);
+    if (hasWalVolume && image().brokers.size > 0) this.#waiting.push(done);
     else done();
   }
 
@@ -98,7 +97,7 @@ export class CheckpointCopier {
     const { image, driver } = this.#options;
     // The image is ahead of its replica while a snapshot is being installed.
     const isSettled = driver.get(METADATA_GROUP_ID)?.appliedIndex === image().appliedIndex;
-    return isSettled && image().featureLevel >= LEVEL.checkpointCopy;
+    return isSettled && image().brokers.size > 0;
   }
 
   async #tick(): Promise<void> {

@@ -2,7 +2,6 @@
 import { isShortage } from '../../raft/identity/wal-marker.ts';
 import type { Disk } from '../../std/disk.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { replaceFile } from '../../std/replace-file.ts';
 import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
 import type { LogStart } from '../partition/log-start.ts';
@@ -11,7 +10,7 @@ import { replicaFolders } from './replica-files.ts';
 
 const DELAY_MS = 1_000;
 
-type Image = Pick<MetadataState, 'featureLevel' | 'deletedTopicIds'>;
+type Image = Pick<MetadataState, 'brokers' | 'deletedTopicIds'>;
 
 export interface DeletionsWriterOptions {
   /** It must not wait for space, because deleting records is how an operator frees a full disk. */
@@ -47,8 +46,8 @@ export class DeletionsWriter {
   }
 
   imageChanged(image: Image): void {
-    const { featureLevel, deletedTopicIds } = this.#image ?? {};
-    if (image.featureLevel !== featureLevel || image.deletedTopicIds !== deletedTopicIds) this.writeSoon();
+    const { brokers, deletedTopicIds } = this.#image ?? {};
+    if (image.brokers !== brokers || image.deletedTopicIds !== deletedTopicIds) this.writeSoon();
     this.#image = image;
   }
 
@@ -73,8 +72,9 @@ export class DeletionsWriter {
   async #write(): Promise<void> {
     this.#isWriteQueued = false;
     const { disk, image } = this.#options;
-    const { featureLevel, deletedTopicIds } = image();
-    if (featureLevel < LEVEL.deletionsFile) return;
+    const { brokers, deletedTopicIds } = image();
+    // The metadata is not loaded yet.
+    if (brokers.size === 0) return;
     this.#stored ??= await readDeletions(disk);
     const deletions = { logStarts: await this.#logStarts(this.#stored), deletedTopicIds };
     const bytes = encodeDeletions(deletions);

@@ -1,7 +1,4 @@
-/**
- * Each broker's state for `flotilla upgrade`, queried over the Kafka port. A broker that is too old to report its
- * status counts as ready when all its replicas are in sync.
- */
+/** Each broker's state for `flotilla upgrade`, queried over the Kafka port. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { hostsAmong } from '../../client/admin/broker-hosts.ts';
@@ -12,12 +9,12 @@ import { VERSION } from '../../std/version.ts';
 
 export interface BrokerView {
   readonly id: number;
-  /** Undefined if the broker is offline and the others are too old to report its address. */
+  /** Undefined if the broker is offline and no other reports its address. */
   readonly host: string | undefined;
   /** broker.host */
   readonly brokerHost?: string | undefined;
   readonly isController: boolean;
-  /** Undefined if the broker is offline or too old to report it. */
+  /** Undefined if the broker is offline. */
   readonly version: string | undefined;
   readonly commit?: string | undefined;
   /** Changes with every restart. */
@@ -41,7 +38,6 @@ export async function viewBrokers(client: KafkaClient): Promise<readonly BrokerV
     .sort((a, b) => a - b)
     .map((id) => {
       const visit = visits.find((each) => each.id === id);
-      const isBehind = partitions.some((each) => each.replicaNodes.includes(id) && !each.isrNodes.includes(id));
       return {
         id,
         host: (visit ?? needed.find((each) => each.id === id))?.host,
@@ -50,7 +46,7 @@ export async function viewBrokers(client: KafkaClient): Promise<readonly BrokerV
         version: visit && versionOf(visit),
         commit: visit?.status?.commit,
         session: visit?.status?.session,
-        unready: visit !== undefined && live.includes(id) ? unreadiness(visit, isBehind) : 'it is offline',
+        unready: visit !== undefined && live.includes(id) ? unreadiness(visit) : 'it is offline',
         problems: visit?.problems ?? [],
       };
     });
@@ -62,8 +58,7 @@ function versionOf({ status, highestLevel }: Visit): string | undefined {
   return isOtherBuild ? `${VERSION} (feature level ${highestLevel})` : status?.version;
 }
 
-function unreadiness({ failure, status }: Visit, isBehind: boolean): string | undefined {
-  if (failure !== undefined) return 'it is not responding';
-  if (status === undefined) return isBehind ? 'its replicas are out of sync' : undefined;
+function unreadiness({ status }: Visit): string | undefined {
+  if (status === undefined) return 'it is not responding';
   return status.ready ? undefined : (status.reason ?? 'it is starting');
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { raiseFeatureLevel, readFeatureLevel } from '../../client/feature-level.ts';
 import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import { sleep } from '../../std/sleep.ts';
 import { COMMIT, VERSION } from '../../std/version.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
@@ -41,13 +41,26 @@ export function addUpgradeCommand(program: Command): void {
 }
 
 async function upgrade(options: UpgradeOptions): Promise<void> {
-  const { brokers, level } = await withClient(options, async (client) => ({
+  const {
+    brokers,
+    before: level,
+    highest,
+  } = await withClient(options, async (client) => ({
     brokers: (await client.ask({ api: metadataApi, body: { topics: [] } })).brokers,
-    level: (await readFeatureLevel(client)).before,
+    ...(await readFeatureLevel(client)),
   }));
   if (!options.all && level > HIGHEST_FEATURE_LEVEL) {
     throw new Error(
       `The cluster is at feature level ${level}, but version ${VERSION} supports only up to ${HIGHEST_FEATURE_LEVEL} and cannot read its data`,
+    );
+  }
+  if (level < FLOOR_LEVEL) {
+    const step =
+      highest >= FLOOR_LEVEL
+        ? 'Run flotilla cluster raise first'
+        : `The brokers do not support it, so stop them all, install version ${VERSION}, and start them`;
+    throw new Error(
+      `The cluster is at feature level ${level}, but a rolling upgrade needs ${FLOOR_LEVEL}. ${step}. The changelog says what that level turns on`,
     );
   }
   const command = options.restartCommand ?? (await localRestartCommand(brokers.map(({ port }) => port)));

@@ -155,14 +155,7 @@ async function status(client: KafkaClient, only: string | undefined, options: Sh
   if (failing.length > 0) process.exitCode = 1;
 }
 
-function* notesOn({
-  topic,
-  rejects,
-  deadLetters = rejects,
-  omittedFields = [],
-  splitFields = [],
-  ignoredMode,
-}: Export): Generator<string> {
+function* notesOn({ topic, deadLetters, omittedFields, splitFields, ignoredMode }: Export): Generator<string> {
   if (deadLetters > 0) {
     const command = flotillaCommand('lake', 'rejects', { operand: topic });
     yield `${counted(deadLetters, 'record is', 'records are')} in the dead-letter table. To see why: ${command}`;

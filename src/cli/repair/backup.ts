@@ -226,7 +226,7 @@ function restoreCommand({ name, startedMs, isNameTaken }: RestorableTopic): stri
   return `flotilla restore --topic ${name} --as-of ${new Date(startedMs).toISOString()}${as}`;
 }
 
-function printMissing({ behind, incomplete, lost = [] }: BackupStatus): void {
+function printMissing({ behind, incomplete, lost }: BackupStatus): void {
   if (lost.length > 0) {
     const names = lost.slice(0, LINES_MAX).map(({ topic, partition }) => `${topic}-${partition}`);
     print(
@@ -241,7 +241,7 @@ function printMissing({ behind, incomplete, lost = [] }: BackupStatus): void {
   }
   const more = Math.max(0, behind.length - LINES_MAX) + Math.max(0, incomplete.length - LINES_MAX);
   if (more > 0) print(`… and ${more} more (--json shows all)`);
-  const leftBytes = incomplete.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
+  const leftBytes = incomplete.reduce((sum, { bytes }) => sum + bytes, 0);
   if (leftBytes > 0)
     print(`Left to upload: about ${sizeText(leftBytes)} in ${counted(incomplete.length, 'partition')}`);
 }

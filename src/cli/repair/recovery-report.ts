@@ -36,7 +36,7 @@ export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups 
   if (rows.length + lost.length === 0 && outcome.endedTransactions === 0) {
     return [
       `Nothing to recover: the metadata and all partitions of cluster ${clusterId} have a leader.`,
-      ...(isRetentionPaused ? [retentionNote(true)] : []),
+      ...(isRetentionPaused ? [retentionNote()] : []),
     ];
   }
   const waitsFor = [...new Set(rows.flatMap((row) => row.waitsFor))].sort((a, b) => a - b);
@@ -64,7 +64,7 @@ export function recoveryReport(outcome: Outcome, { named, isDryRun, knowsGroups 
     metadata?.action === 'continue' &&
       !metadata.isComplete &&
       `If you set delayed.delivery.enable or share.key.ordering.enable${afterText(metadata.lastWriteMs) || ' recently'}, keep the workers stopped until you have set it again. Otherwise jobs run early or out of order.`,
-    (isRetentionPaused === true || metadata?.action === 'continue') && retentionNote(isRetentionPaused),
+    isRetentionPaused && retentionNote(),
   ].filter((note) => note !== false);
   return [rows.length > 0 ? table(COLUMNS, rows) : '', notes.join('\n'), conclusion(outcome, rows, isDryRun)].filter(
     Boolean,

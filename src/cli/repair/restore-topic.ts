@@ -59,8 +59,7 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   progress('');
   if (!json) say(found, topic);
   if (!json) sayRisks(found, dryRun);
-  if (!json && (found.isRetentionPaused || !found.isRepeat))
-    print(style('yellow', retentionNote(found.isRetentionPaused, found.topic)));
+  if (!json && found.isRetentionPaused) print(style('yellow', retentionNote(found.topic)));
   // Read the offsets first, because the recovery point may expire later.
   const positions = isLeftToClient ? await readGroups(client, found.topic) : undefined;
   const skipped = dryRun ? [] : await untilRestored(client, options, found.topic);
@@ -132,7 +131,7 @@ function say(found: FoundTopic, source: string): void {
   }
   printHoles(found.holes);
   for (const { name, reason } of found.configsLeftOut) print(`Config ${name} is not set: ${reason}`);
-  for (const { name, value } of found.configsAdded ?? []) {
+  for (const { name, value } of found.configsAdded) {
     print(`Config ${name} is set to ${value}: that was the topic's default, and this cluster's default differs`);
   }
 }

@@ -114,8 +114,7 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
   const found = await runCommand(client, dryRun ? RESTORE.check : RESTORE.start, request);
   progress('');
   if (!json) say(found);
-  if (!json && (found.isRetentionPaused || !found.isRepeat))
-    print(style('yellow', retentionNote(found.isRetentionPaused)));
+  if (!json && found.isRetentionPaused) print(style('yellow', retentionNote()));
   const skipped = dryRun ? [] : await untilRestored(client, options);
   const holes = [...(found.isRepeat ? [] : found.holes), ...skipped];
   const tookMs = nodeClock.monotonicMs() - beganMs;
@@ -159,7 +158,7 @@ function say(found: FoundCluster): void {
       ),
     );
   printHoles(found.holes);
-  const { ownUsers = [] } = found;
+  const { ownUsers } = found;
   if (ownUsers.length > 0) {
     const users = `These users keep their passwords in this cluster: ${printable(ownUsers.join(', '))}`;
     print(

@@ -6,7 +6,7 @@ import { raiseFeatureLevel, readFeatureLevel } from '../../client/feature-level.
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
 import { counted } from '../../std/counted.ts';
-import { LEVEL } from '../../std/feature-level.ts';
+import { FLOOR_LEVEL } from '../../std/feature-level.ts';
 import { actOnBrokerOrHost } from '../broker-or-host.ts';
 import { addPlacementCommands } from '../change/placement.ts';
 import { unregister } from '../change/unregister.ts';
@@ -91,7 +91,7 @@ async function status(client: KafkaClient, options: { json: boolean }): Promise<
   const { clusterId, controllerId, brokers, topics } = await client.ask({ api: metadataApi, body: { topics: null } });
   const { before: featureLevel, highest } = await readFeatureLevel(client);
   // A user without DESCRIBE on the cluster still gets the rest.
-  const hosts = featureLevel < LEVEL.hosts ? undefined : await brokerHosts(client).catch(() => undefined);
+  const hosts = highest < FLOOR_LEVEL ? undefined : await brokerHosts(client).catch(() => undefined);
   const partitions = topics.flatMap((topic) => topic.partitions);
   const count = (holds: (partition: (typeof partitions)[number]) => boolean): number => partitions.filter(holds).length;
   const ids = [

@@ -2,8 +2,8 @@
 import type { DecodedResponseOf, EncodableRequestOf } from '../../kafka-protocol/api.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { SCHEDULE_ACTION, schedulesApi } from '../../kafka-protocol/schedules-api.ts';
-import { LEVEL } from '../../std/feature-level.ts';
-import { readFeatureLevel } from '../feature-level.ts';
+import { FLOOR_LEVEL } from '../../std/feature-level.ts';
+import { OWN_BROKERS, readFeatureLevel } from '../feature-level.ts';
 import type { KafkaClient } from '../kafka-client.ts';
 import { expectNone } from '../request-error.ts';
 
@@ -41,12 +41,7 @@ export async function removeSchedule(client: KafkaClient, topic: string, id: str
 }
 
 async function ask(client: KafkaClient, body: Request): Promise<Response> {
-  // An older broker would close the connection, and say nothing.
-  const { before, highest } = await readFeatureLevel(client);
-  if (before < LEVEL.schedules) {
-    const advice = highest < LEVEL.schedules ? '' : '. Run flotilla cluster raise';
-    throw new Error(`Repeating jobs need Flotilla at feature level ${LEVEL.schedules}${advice}`);
-  }
+  if ((await readFeatureLevel(client)).before < FLOOR_LEVEL) throw new Error(`Repeating jobs need ${OWN_BROKERS}`);
   return client.askLeader(body.topic, 0, { api: schedulesApi, body, codeOf: ({ errorCode }) => errorCode });
 }
 

@@ -79,7 +79,7 @@ export async function recoverCluster(
   const ended = await endTransactions(client);
   return {
     ...plan,
-    isRetentionPaused: last.isRetentionPaused === true,
+    isRetentionPaused: last.isRetentionPaused,
     metadata: last.metadata ?? metadata,
     partitions: [...done, ...last.partitions],
     groups,

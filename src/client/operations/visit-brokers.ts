@@ -6,10 +6,9 @@ import { DOCTOR } from '../../admin-api/doctor.ts';
 import type { Finding } from '../../admin-api/finding.ts';
 import type { OptionShape } from '../../admin-api/options.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { commandRequest, commandResult } from '../admin/run-command.ts';
 import { isConnectionRefused, TIMED_OUT } from '../connection.ts';
-import { featureLevelsIn, SOFTWARE } from '../feature-level.ts';
+import { featureLevelsIn, isFlotilla, SOFTWARE } from '../feature-level.ts';
 import { type Endpoint, isFinalError, type KafkaClient, type Metadata } from '../kafka-client.ts';
 
 export interface Visit extends Endpoint {
@@ -19,7 +18,7 @@ export interface Visit extends Endpoint {
   /** `down`: nothing listens on its port. `frozen`: the port accepts connections, but nothing responds. */
   readonly outage?: 'down' | 'frozen' | undefined;
   readonly highestLevel?: number;
-  /** Absent if the broker did not respond or is too old to report it. */
+  /** Absent if the broker did not respond or is not {@link isFlotilla}. */
   readonly status?: BrokerStatus;
   readonly problems: readonly Finding[];
 }
@@ -44,7 +43,7 @@ export async function visitBroker(client: KafkaClient, id: number, endpoint: End
   try {
     const versions = await client.askOnce(endpoint, { api: apiVersionsApi, body: SOFTWARE }, client.timeoutMs);
     const highestLevel = featureLevelsIn(versions).highest;
-    if (highestLevel < LEVEL.doctor) return { ...silent, highestLevel };
+    if (!isFlotilla(versions)) return { ...silent, highestLevel };
     const status = await ask(DOCTOR.status);
     if (status.nodeId !== id) return { ...silent, failure: `Broker ${status.nodeId} responds at its address` };
     const { problems } = await ask(DOCTOR.problems);

@@ -2,22 +2,17 @@ import { RegistryClient } from '../../admin-api/registry-client.ts';
 import { REGISTRY_ERROR, RegistryError } from '../../admin-api/registry-error.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { registryApi } from '../../kafka-protocol/registry-api.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { bufferOf } from '../bytes-as-text.ts';
-import { readFeatureLevel } from '../feature-level.ts';
+import { OWN_BROKERS, speaksToFlotilla } from '../feature-level.ts';
 import type { KafkaClient } from '../kafka-client.ts';
 
 /** The cluster's schema registry, over the Kafka port and with the client's permissions. */
 export function registryOf(client: KafkaClient): RegistryClient {
   let isKnown = false;
   return new RegistryClient(async ({ method, path, body = new Uint8Array(0) }) => {
-    // Any other broker would close the connection.
-    isKnown ||= (await readFeatureLevel(client)).highest >= LEVEL.schemas;
+    isKnown ||= await speaksToFlotilla(client);
     if (!isKnown)
-      throw new RegistryError(
-        REGISTRY_ERROR.off,
-        'The brokers are not of a Flotilla version that has a schema registry',
-      );
+      throw new RegistryError(REGISTRY_ERROR.off, `The brokers have no schema registry, which needs ${OWN_BROKERS}`);
     const response = await client.ask({
       api: registryApi,
       body: { method, path, body },

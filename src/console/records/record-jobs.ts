@@ -1,7 +1,9 @@
 /** What the share groups have done with a record. For a dead letter, also what has become of its job. */
+
+import { speaksToFlotilla } from '../../client/feature-level.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { letterHeader, letterOf } from '../../client/operations/dead-letters/read-letters.ts';
-import { askJobs, hasJobsApi, openJobGroup } from '../../client/operations/jobs/ask-jobs.ts';
+import { askJobs, openJobGroup } from '../../client/operations/jobs/ask-jobs.ts';
 import { describeJob } from '../../client/operations/jobs/describe-job.ts';
 import type { Place } from '../../client/operations/jobs/job.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
@@ -39,7 +41,7 @@ export async function recordJobs(place: Place, record: LogRecord, context: Conte
 }
 
 async function jobsOf(client: KafkaClient, place: Place, record: LogRecord): Promise<[group: string, job: Place][]> {
-  if (!(await hasJobsApi(client))) return [];
+  if (!(await speaksToFlotilla(client))) return [];
   const { groupIds } = await askJobs(client, place, { action: 'groups' });
   const jobs = groupIds.toSorted().map((group): [string, Place] => [group, place]);
   const group = letterHeader(record, 'group');

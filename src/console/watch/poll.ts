@@ -10,7 +10,7 @@ import { exportsOf } from '../../client/admin/lake.ts';
 import { isResendGroup } from '../../client/admin/resend-group.ts';
 import { runCommand } from '../../client/admin/run-command.ts';
 import type { SharePosition } from '../../client/admin/share-offsets.ts';
-import { readFeatureLevel } from '../../client/feature-level.ts';
+import { speaksToFlotilla } from '../../client/feature-level.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { listOffsets } from '../../client/list-offsets.ts';
 import { diagnoseCluster } from '../../client/operations/diagnose-cluster.ts';
@@ -95,8 +95,7 @@ export function isComplete({ brokers, partitions, topics, findings, mayLackGroup
 /** Rejects only if no broker responds. */
 export async function pollCluster(client: KafkaClient): Promise<Poll> {
   const metadata = await client.metadata(null);
-  // Other implementations close the connection on a Flotilla-specific request.
-  const isFlotilla = (await readFeatureLevel(client)).highest > 1;
+  const isFlotilla = await speaksToFlotilla(client);
   const topics = metadata.topics.map(topicOf).sort((a, b) => (a.name < b.name ? -1 : 1));
   const answers = await Promise.all(
     metadata.brokers.map(async ({ nodeId: id, host, port, rack }) => {

@@ -50,7 +50,7 @@ export const describeShareGroupOffsetsApi = defineApi({
       groupId: string('0+'),
       topics: array('0+', { topicName: string('0+'), partitions: array('0+', 'int32') }, { nullable: '0+' }),
     }),
-    /** Flotilla's own tag, which Kafka and older brokers skip. */
+    /** Flotilla's own tag, which Kafka skips. */
     includeFailures: bool('0+', { tag: 10_000 }),
   },
   response: {

@@ -18,6 +18,7 @@
  * In version 3 an extent can stand for a list (`extent-list.ts`), and ends with its facts. Keys leave out what they share
  * with their predecessors (both in `extent-codec.ts`). Sizes and positions are uvarints, an object's size one for each of its
  * halves. The schemas are optional. In version 4 a row ends with its compaction (`row-compaction.ts`).
+ * Versions 1 and 2 are only read.
  *
  * A row has the contents of a snapshot transfer to an empty follower (`partition/copy/catch-up-source.ts`): the batches and
  * the state. A restore must set the state's log start to {@link firstOffset}.
@@ -26,7 +27,6 @@ import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { type ListFacts, readFacts, readKey, writeFacts, writeKey } from './extent-codec.ts';
 import { type RowCompaction, readRowCompaction, writeRowCompaction } from './row-compaction.ts';
 
@@ -71,7 +71,7 @@ export interface PointRow {
    * point. Empty for a coordinator, whose data is all in its state.
    */
   readonly extents: readonly Extent[];
-  /** Undefined if it was captured below feature level 17. */
+  /** Undefined in a point of version 3 or lower. */
   readonly compaction?: RowCompaction | undefined;
 }
 
@@ -142,15 +142,9 @@ export function objectsOf(rows: readonly PointRow[], known: ReadonlyMap<string, 
   return objects;
 }
 
-function versionOf({ featureLevel, rows, schemas }: Point): number {
-  if (rows.some(({ compaction }) => compaction)) return VERSION;
-  if (featureLevel >= LEVEL.extentLists || rows.some(({ extents }) => extents.some(({ list }) => list))) return 3;
-  return schemas === undefined ? 1 : 2;
-}
-
-/** The objects by which places refer to their keys. */
-interface ObjectTable<Keys> {
-  readonly keys: Keys;
+/** The objects by which stored places refer to their keys. */
+interface ObjectTable {
+  readonly keys: readonly string[];
   readonly isCompact: boolean;
 }
 
@@ -162,7 +156,7 @@ export function isPoint(content: Uint8Array): boolean {
 export function encodePoint(point: Point): Uint8Array {
   const writer = new ByteWriter(64 * 1024);
   writer.uint32(MAGIC);
-  const version = versionOf(point);
+  const version = point.rows.some(({ compaction }) => compaction) ? VERSION : 3;
   writer.int16(version);
   writer.int64(point.number);
   writer.compactString(point.clusterId);
@@ -177,27 +171,22 @@ export function encodePoint(point: Point): Uint8Array {
     writer.int64(completeUntilMs);
     writer.compactString(reason);
   }
-  const table = { keys: new Map<string, number>(), isCompact: version >= 3 };
+  const keys = new Map<string, number>();
   writer.uvarint(point.objects.size);
   let previous = '';
   for (const [key, sizeBytes] of point.objects) {
-    table.keys.set(key, table.keys.size);
-    if (table.isCompact) {
-      writeKey(writer, key, previous);
-      writer.uvarint(Math.floor(sizeBytes / 2 ** 32));
-      writer.uvarint(sizeBytes >>> 0);
-    } else {
-      writer.compactString(key);
-      writer.int64(sizeBytes);
-    }
+    keys.set(key, keys.size);
+    writeKey(writer, key, previous);
+    writer.uvarint(Math.floor(sizeBytes / 2 ** 32));
+    writer.uvarint(sizeBytes >>> 0);
     previous = key;
   }
   writer.uvarint(point.rows.length);
   for (const row of point.rows) {
-    writeRow(writer, row, table);
+    writeRow(writer, row, keys);
     if (version >= 4) writeRowCompaction(writer, row.compaction);
   }
-  if (point.schemas !== undefined) writePlace(writer, point.schemas, table);
+  if (point.schemas !== undefined) writePlace(writer, point.schemas, keys);
   const body = Buffer.concat(writer.finish());
   const checksum = Buffer.alloc(CHECKSUM_BYTES);
   checksum.writeUInt32BE(crc32c(body));
@@ -247,34 +236,33 @@ export function decodePoint(bytes: Uint8Array): Point {
 function writePlace(
   writer: ByteWriter,
   { key, position, sizeBytes, checksum }: ObjectRange,
-  { keys, isCompact }: ObjectTable<ReadonlyMap<string, number>>,
+  keys: ReadonlyMap<string, number>,
 ): void {
   const object = keys.get(key);
   assert(object !== undefined, `A row refers to ${key}, which its recovery point does not list`);
   writer.uvarint(object);
-  const number = isCompact ? 'uvarint' : 'uint32';
-  writer[number](position);
-  writer[number](sizeBytes);
+  writer.uvarint(position);
+  writer.uvarint(sizeBytes);
   writer.uint32(checksum);
 }
 
-function writeRow(writer: ByteWriter, row: PointRow, table: ObjectTable<ReadonlyMap<string, number>>): void {
+function writeRow(writer: ByteWriter, row: PointRow, keys: ReadonlyMap<string, number>): void {
   writer.uuid(row.topicId);
   writer.int32(row.partition);
   writer.int64(row.index);
   writer.int64(row.term);
   writer.int64(row.logStartOffset);
   writer.int64(row.logEndOffset);
-  writePlace(writer, row.state, table);
+  writePlace(writer, row.state, keys);
   const { extents } = row;
   writer.uvarint(extents.length);
   extents.forEach((extent, i) => {
     const end = extents[i + 1]?.base ?? extent.next;
     assert(extent.next === end && extent.base < end, `The extents of a row have a hole or overlap at ${extent.next}`);
     writer.int64(extent.base);
-    writePlace(writer, extent.list ? { ...extent, sizeBytes: 0 } : extent, table);
+    writePlace(writer, extent.list ? { ...extent, sizeBytes: 0 } : extent, keys);
     writer.int8(extent.level);
-    if (table.isCompact) writeFacts(writer, extent);
+    writeFacts(writer, extent);
   });
   if (extents.length === 0) return;
   assert(
@@ -284,14 +272,14 @@ function writeRow(writer: ByteWriter, row: PointRow, table: ObjectTable<Readonly
   writer.int64(extents.at(-1)!.next);
 }
 
-function readPlace(reader: ByteReader, { keys, isCompact }: ObjectTable<readonly string[]>): ObjectRange {
+function readPlace(reader: ByteReader, { keys, isCompact }: ObjectTable): ObjectRange {
   const key = keys[reader.uvarint()];
   assert(key !== undefined, 'A row refers to an object that its recovery point does not list');
   const number = isCompact ? 'uvarint' : 'uint32';
   return { key, position: reader[number](), sizeBytes: reader[number](), checksum: reader.uint32() };
 }
 
-function readRow(reader: ByteReader, table: ObjectTable<readonly string[]>): PointRow {
+function readRow(reader: ByteReader, table: ObjectTable): PointRow {
   const topicId = reader.uuid();
   const partition = reader.int32();
   const index = reader.int64();

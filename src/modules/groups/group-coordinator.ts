@@ -13,7 +13,6 @@ import { shortened } from '../../broker/security/shortened.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { ConsumerOffsetsExtension } from './consumer-offsets-extension.ts';
 import { GroupBudget } from './group-budget.ts';
 import { type GroupConfig, groupConfigOf } from './group-config.ts';
@@ -85,17 +84,10 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     return result;
   }
 
-  /** Why the cluster cannot have KIP-848 groups yet. A broker without the group's shard may lack the metadata. */
-  get consumerObstacle(): string | undefined {
-    const { featureLevel } = this.core.cluster.image;
-    if (featureLevel >= LEVEL.consumerGroups) return undefined;
-    return needsLevel('group.protocol=consumer', LEVEL.consumerGroups, featureLevel);
-  }
-
   shareGroupsOf(groupId: string): ShareGroups | Verdict {
     const shard = this.shardOf(groupId);
     if (typeof shard === 'number') return { errorCode: shard };
-    return refuseShareGroup(groupId, this.core.cluster.image) ?? shard.shares;
+    return refuseShareGroup(groupId) ?? shard.shares;
   }
 
   protected createExtension(): ConsumerOffsetsExtension {

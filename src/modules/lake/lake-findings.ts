@@ -33,7 +33,7 @@ export function* lakeFindings(exports: readonly TableExport[]): Generator<Findin
       ...advise('See the reasons', flotillaCommand('lake', 'rejects', { operand: rejecting[0]!.status.topic })),
     };
   }
-  const split = exports.filter(({ status }) => (status.splitFields ?? []).length > 0);
+  const split = exports.filter(({ status }) => status.splitFields.length > 0);
   if (split.length > 0) {
     const { table, status } = split[0]!;
     yield {

@@ -10,7 +10,6 @@ import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import type { Catalog } from '../../iceberg/catalog.ts';
 import { FolderCatalog } from '../../iceberg/folder-catalog.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { toHex } from '../../std/hex.ts';
 import type { ObjectStore } from '../../std/object-store.ts';
 import { probeObjectStore } from '../../std/probe-object-store.ts';
@@ -94,15 +93,10 @@ function withoutCatalog(
 }
 
 function* exportedTopics({ cluster, config }: TopicExportsOptions): Generator<ExportedTopic> {
-  const { topics, brokerConfigs, featureLevel } = cluster.image;
+  const { topics, brokerConfigs } = cluster.image;
   for (const { name, topicId, partitions, configs } of topics.values()) {
     if (!configs.has('iceberg.enable') || cluster.partition(name, 0)?.isReady !== true) continue;
-    const { isExported, icebergExport } = resolveTopicSettings(configs, brokerConfigs, config);
-    const settings = {
-      ...icebergExport,
-      hasOlderTypesOnly: featureLevel < LEVEL.typedTables,
-      hasNewDefaults: featureLevel >= LEVEL.schemaChoices,
-    };
+    const { isExported, icebergExport: settings } = resolveTopicSettings(configs, brokerConfigs, config);
     if (isExported) yield { topic: name, topicId, partitionCount: partitions.length, settings };
   }
 }

@@ -24,7 +24,6 @@ import type { PartitionLog } from '../../broker/partition/partition-log.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { eraOf, TERMS_SKIPPED } from '../../std/term-era.ts';
 import type { RestoredFrom } from './export/topic-cursor.ts';
 
@@ -36,7 +35,6 @@ export const POSITIONS = definePeerService({
   response: versioned(
     struct({
       positions: list(struct({ partition: int32, logStartOffset: int64, endOffset: int64, exported: int64 })),
-      // Older versions omit the leader epochs.
       epochs: repeated(int32),
     }),
   ),
@@ -68,7 +66,7 @@ export interface PartitionPosition {
   readonly logStartOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
-  /** The leader epoch, or -1 if the leader runs an older version. */
+  /** The leader epoch. */
   readonly epoch: number;
   /** Undefined if nothing has been exported. */
   readonly exportedOffset: number | undefined;
@@ -123,7 +121,7 @@ export class TopicSource {
       positions.map(({ exported, ...position }, at) => ({
         ...position,
         exportedOffset: exported === -1 ? undefined : exported,
-        epoch: epochs[at] ?? -1,
+        epoch: epochs[at]!,
       })),
     );
   }
@@ -135,9 +133,6 @@ export class TopicSource {
 
   /** For each reachable partition, the given offset, or a lower one from which a recovery lost the records. */
   async keptUpTo(next: ReadonlyMap<number, Position>): Promise<ReadonlyMap<number, number>> {
-    if (this.#options.cluster.image.featureLevel < LEVEL.recovery) {
-      return new Map([...next].map(([partition, { offset }]) => [partition, offset]));
-    }
     const positions = Array.from(next, ([partition, { offset, epoch }]) => ({ partition, offset, epoch }));
     return offsetsIn(await this.#askAll(KEPT, { topicId: this.topicId, positions }));
   }
@@ -169,7 +164,7 @@ export class TopicSource {
     return answers.filter((answer) => answer !== undefined);
   }
 
-  /** Undefined if the broker is offline, busy or too old for this service. The next cycle retries. */
+  /** Undefined if the broker is offline or busy. The next cycle retries. */
   #ask<Request, Response>(
     to: BrokerId,
     service: PeerService<Request, Response>,

@@ -94,10 +94,6 @@ export class LedShares {
     ];
   }
 
-  get hasLeases(): boolean {
-    return this.#options.cluster.image.featureLevel >= LEVEL.leases;
-  }
-
   /** How often a block of delayed jobs has differed from the log without a reason. */
   get blockMismatches(): number {
     return this.#blockMismatches;
@@ -224,7 +220,6 @@ export class LedShares {
       waitingMax: () => this.#waitingMaxOf(share),
       lookahead: () =>
         Math.min(Math.max(Math.ceil(LOOKAHEAD.broker / this.#schedulers.size), LOOKAHEAD.min), budgets.jobsReadAhead),
-      hasLeases: () => this.hasLeases,
       addTrait: (trait) => {
         if (this.#options.cluster.image.featureLevel >= LEVEL.keptJobs) traits.add(share.host, trait);
       },

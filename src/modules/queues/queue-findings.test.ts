@@ -6,7 +6,7 @@ import { ShareHealth } from './health/share-health.ts';
 import { Permits } from './limits/permits.ts';
 import { queueFindings } from './queue-findings.ts';
 
-function queue({ deadLetterTopic = 'dlq.mailer', hasLeases = true } = {}) {
+function queue({ deadLetterTopic = 'dlq.mailer' } = {}) {
   const time = new SimulatedTime();
   const configs: Record<string, unknown> = { 'errors.deadletterqueue.topic.name': deadLetterTopic };
   const requests = { unansweredMs: 0 };
@@ -16,7 +16,6 @@ function queue({ deadLetterTopic = 'dlq.mailer', hasLeases = true } = {}) {
     state: new ShareState(1, 0),
     clock: time,
     stampMs: () => time.wallMs(),
-    hasLeases: () => hasLeases,
     configs: () => configs,
   };
   const health = new ShareHealth(host as never);
@@ -112,20 +111,16 @@ test('deleted jobs are reported for a day', async () => {
 });
 
 test.each([
-  [true, 1, -1, 'retention.unfinished.ms=MS'],
-  [false, 1, -1, 'retention.ms=MS'],
-  [true, -1, 1, 'retention.bytes=BYTES'],
-  [true, 1, 1, 'retention.unfinished.ms=MS retention.bytes=BYTES'],
-])(
-  'the advice names only the limits that the jobs have (%s, %i, %i)',
-  (hasLeases, retentionMs, retentionBytes, changes) => {
-    const { host, findings } = queue({ hasLeases });
-    Object.assign(host.log.retention, { startAt: () => 1, limitsFor: () => ({ retentionMs, retentionBytes }) });
-    expect(findings()).toMatchObject([
-      { code: 'queue-near-retention', command: `flotilla topics alter emails ${changes}` },
-    ]);
-  },
-);
+  [1, -1, 'retention.unfinished.ms=MS'],
+  [-1, 1, 'retention.bytes=BYTES'],
+  [1, 1, 'retention.unfinished.ms=MS retention.bytes=BYTES'],
+])('the advice names only the limits that the jobs have (%i, %i)', (retentionMs, retentionBytes, changes) => {
+  const { host, findings } = queue();
+  Object.assign(host.log.retention, { startAt: () => 1, limitsFor: () => ({ retentionMs, retentionBytes }) });
+  expect(findings()).toMatchObject([
+    { code: 'queue-near-retention', command: `flotilla topics alter emails ${changes}` },
+  ]);
+});
 
 test('a purge is only a notice, and does not hide a loss', () => {
   const { host, health, findings } = queue();

@@ -41,7 +41,7 @@ async function fetch(
 ): Promise<ShareFetchResponse> {
   const { sessions, timers } = services;
   const { shareSessionEpoch: epoch, isRenewAck, maxWaitMs, maxBytes, minBytes, maxRecords } = request;
-  const member = memberOf(services, request, context);
+  const member = memberOf(request, context);
   if ('errorCode' in member) return failed(member);
   const targets = targetsOf(request);
   const acknowledged = targets.filter(({ batches }) => batches.length > 0);
@@ -61,8 +61,7 @@ async function fetch(
     return failed({ errorCode });
   }
 
-  session.isWorker =
-    request.worker.takesLeases && services.shares.hasLeases && member.memberId.length <= WORKER_ID_LENGTH_MAX;
+  session.isWorker = request.worker.takesLeases && member.memberId.length <= WORKER_ID_LENGTH_MAX;
   const work = new ShareRequest(services, session, context);
   if (epoch === SHARE_SESSION_EPOCH.open) for (const target of targets) work.report(target);
   const steps = acknowledged.map(async (target) => {
@@ -83,7 +82,7 @@ async function acknowledge(
 ): Promise<ShareFetchResponse> {
   const { sessions } = services;
   const { shareSessionEpoch: epoch, isRenewAck } = request;
-  const member = memberOf(services, request, context);
+  const member = memberOf(request, context);
   if ('errorCode' in member) return failed(member);
   const session =
     epoch === SHARE_SESSION_EPOCH.open ? ErrorCode.INVALID_SHARE_SESSION_EPOCH : sessions.enter(member, epoch, context);
@@ -97,19 +96,12 @@ async function acknowledge(
   return work.response();
 }
 
-function memberOf(
-  { cluster }: ShareServices,
-  request: ShareAcknowledgeRequest,
-  context: RequestContext,
-): Member | Verdict {
+function memberOf(request: ShareAcknowledgeRequest, context: RequestContext): Member | Verdict {
   const member = { groupId: request.groupId ?? '', memberId: request.memberId ?? '' };
   if (!context.isAllowed(GROUP.read, member.groupId)) return { errorCode: GROUP.read.errorCode };
   if (member.memberId === '' || Buffer.byteLength(member.memberId) > ID_BYTES_MAX)
     return invalid(`MemberId must have 1 to ${ID_BYTES_MAX} bytes`);
-  const refusal = refuseShareGroup(member.groupId, cluster.image);
-  if (refusal?.errorCode !== ErrorCode.UNSUPPORTED_VERSION) return refusal ?? member;
-  // A coordinator has accepted the member, so this broker's metadata is outdated.
-  return { ...refusal, errorCode: ErrorCode.SHARE_SESSION_NOT_FOUND };
+  return refuseShareGroup(member.groupId) ?? member;
 }
 
 /** A partition that is named twice gets one result, for the batches of both. */

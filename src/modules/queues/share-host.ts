@@ -21,8 +21,6 @@ export interface ShareHost {
   readonly waitingMax: () => number;
   /** How many jobs a scheduler reads before members need them. Delayed ones that lie further back count as backlog. */
   readonly lookahead: () => number;
-  /** Whether the feature level allows leases, and details in settlements. */
-  readonly hasLeases: () => boolean;
   /** Stores a trait of the group, if it lacks it and the feature level allows it. */
   readonly addTrait: (trait: keyof ShareTraits) => void;
   readonly configs: () => ShareConfigs;

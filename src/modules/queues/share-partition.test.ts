@@ -176,7 +176,6 @@ class Queue {
       onBlockMismatch: expect.unreachable,
       waitingMax: () => 10,
       lookahead: () => 10,
-      hasLeases: () => true,
       addTrait: expect.unreachable,
       configs: () => CONFIGS,
       metadataIndex: () => 0,

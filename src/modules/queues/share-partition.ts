@@ -485,7 +485,7 @@ export class SharePartition {
     return invalid(`The member does not hold all locks from offset ${first} to ${to - 1}`);
   }
 
-  /** A lease stays with its delivery. Below feature level 16, only this leader knows which records are suspects. */
+  /** A lease stays with its delivery. */
   #didSettle(settlements: readonly Settlement[]): void {
     const ended = settlements.filter(({ outcome }) => outcome !== 'leased');
     this.health.noteSettled(ended);

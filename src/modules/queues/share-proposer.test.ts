@@ -20,7 +20,6 @@ it('proposes again only when an overloaded partition has room', async () => {
     state: { epoch: 1 },
     stampMs: () => 0,
     metadataIndex: () => 0,
-    hasLeases: () => true,
     isCurrent: () => true,
   };
   const proposer = new ShareProposer(host as unknown as ShareHost, () => undefined);

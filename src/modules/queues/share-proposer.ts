@@ -1,6 +1,6 @@
 /** Proposes a share group's settlements, and retries those that Raft has no room for. */
 import type { Rescheduling } from '../../broker/partition/shares/delay-block.ts';
-import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
+import type { Settlement } from '../../broker/partition/shares/settlement.ts';
 import { encodeShareCommand, type ShareChange } from '../../broker/partition/shares/share-command.ts';
 import { awaitsAttempt, type MarkedLetter } from '../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -136,8 +136,7 @@ export class ShareProposer {
 
   #storedForm(proposal: Proposal): Proposal {
     if (proposal.kind !== 'settle') return proposal;
-    const hasLeases = this.#host.hasLeases();
-    return { kind: 'settle', settlements: proposal.settlements.map((each) => storedForm(each, hasLeases)) };
+    return { kind: 'settle', settlements: proposal.settlements.map(storedForm) };
   }
 }
 
@@ -150,8 +149,7 @@ function locksEndedBy(settlements: readonly Settlement[]): number {
 }
 
 /** Only a dead letter needs the reason later. */
-function storedForm(settlement: Settlement, mayHaveDetails: boolean): Settlement {
+function storedForm(settlement: Settlement): Settlement {
   const { details } = settlement;
-  if (!mayHaveDetails) return { ...settlement, details: NO_DETAILS };
   return awaitsAttempt(settlement) ? { ...settlement, details: { ...details, reason: '' } } : settlement;
 }

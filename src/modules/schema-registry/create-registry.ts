@@ -16,7 +16,6 @@ import { externalRoutes } from './external-routes.ts';
 import { listenForHttp } from './listen-for-http.ts';
 import type { RegistryModule } from './module.ts';
 import { Registry } from './registry.ts';
-import { registryFindings } from './registry-findings.ts';
 import { type Respond, registryHandler, withBody } from './registry-handler.ts';
 import { REGISTRY_METRICS } from './registry-metrics.ts';
 import { router } from './routes/router.ts';
@@ -72,7 +71,6 @@ export function createRegistry(core: BrokerCore, { http, thread, httpClient }: R
       handlers: () => [registryHandler((request, caller) => respond(request, caller).then(count))],
       metrics: (metrics) => REGISTRY_METRICS.register(metrics, { state: () => cluster.image.schemas, responses }),
       limits: [connections.meter],
-      findings: () => (urls === undefined ? registryFindings(cluster.image) : []),
       certificates: () =>
         listener?.certificate ? [{ listener: REGISTRY_LISTENER, certificate: listener.certificate }] : [],
       async beforeServing() {

@@ -1,6 +1,6 @@
 /** What the routes share: the replicated state, the way to change it, and the thread that parses schemas. */
 import { REGISTRY_ERROR, RegistryError } from '../../admin-api/registry-error.ts';
-import { refuseBelowSchemaLevel, type SchemasChanged } from '../../broker/cluster/changes/edit-schemas.ts';
+import type { SchemasChanged } from '../../broker/cluster/changes/edit-schemas.ts';
 import type { SchemaRequest } from '../../broker/cluster/schemas/plan-schemas.ts';
 import { denial, rightsFor } from '../../broker/cluster/schemas/schema-rights.ts';
 import type { SchemaState } from '../../broker/cluster/schemas/schema-state.ts';
@@ -53,7 +53,6 @@ export class Registry {
     audited: object,
   ): Promise<Extract<SchemasChanged, { kind: 'done' }>> {
     const { cluster, audit } = this.core;
-    refuseBelowSchemaLevel(cluster.image.featureLevel);
     for (const [right, name] of rightsFor(this.local, request))
       if (!caller.isAllowed(right, name)) throw denial(right, name);
     for (;;) {

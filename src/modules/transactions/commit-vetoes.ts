@@ -5,13 +5,11 @@
 import { definePeerService, json } from '../../broker/calls/peer-service.ts';
 import type { CoordinatorCore } from '../../broker/coordinator/coordinator.ts';
 import type { CommitVeto, VetoCommit } from '../../broker/partition/transaction.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { TransactionCoordinator } from './transaction-coordinator.ts';
 
 export const VETO = definePeerService({
   name: 'transactions.veto',
-  since: LEVEL.commitVetoes,
   request: json<CommitVeto>(),
   response: json<{ readonly isDurable: boolean }>(),
 });
@@ -32,7 +30,6 @@ export function serveCommitVetoes(
     return new Promise<{ isDurable: boolean }>((resolve) => shard.veto(veto, (isDurable) => resolve({ isDurable })));
   });
   return async (veto) => {
-    if (cluster.image.featureLevel < LEVEL.commitVetoes) return;
     const untilMs = clock.monotonicMs() + PATIENCE_MS;
     while (clock.monotonicMs() < untilMs) {
       const broker = coordinator.leaderOf(veto.transactionalId);

@@ -10,14 +10,12 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { AbortOutcome, TransactionKey, TransactionShard } from './transaction-shard.ts';
 
 export const ABORT_SERVICE = 'transactions.abort';
 export const ABORT = definePeerService({
   name: ABORT_SERVICE,
-  since: LEVEL.consumerGroups,
   request: json<AbortRequest>(),
   response: json<readonly AbortOutcome[]>(),
 });
@@ -31,7 +29,7 @@ interface AbortRequest extends TransactionKey {
 
 export interface ForcedAbortsOptions {
   readonly cluster: Pick<Cluster, 'image' | 'routes'>;
-  readonly raft: Pick<RaftGroups, 'serve' | 'featureLevelOf'>;
+  readonly raft: Pick<RaftGroups, 'serve'>;
   readonly shards: ReadonlyMap<number, Pick<TransactionShard, 'forceAbort'>>;
 }
 
@@ -54,15 +52,13 @@ export class ForcedAborts {
     const outcomes = new Set((await Promise.all(asked)).flat());
     if (outcomes.has('aborted')) return ErrorCode.NONE;
     if (outcomes.has('tooLate')) return ErrorCode.INVALID_TXN_STATE;
-    if (outcomes.has('tooOld')) return ErrorCode.UNSUPPORTED_VERSION;
     // If no coordinator knows it, it may have been committed. Only a recovery leaves that open, and ends it too.
     return outcomes.has('unavailable') ? ErrorCode.REPLICA_NOT_AVAILABLE : ErrorCode.INVALID_TXN_STATE;
   }
 
-  async #ask(broker: BrokerId | undefined, request: AbortRequest): Promise<readonly (AbortOutcome | 'tooOld')[]> {
-    const { cluster, raft } = this.#options;
+  async #ask(broker: BrokerId | undefined, request: AbortRequest): Promise<readonly AbortOutcome[]> {
+    const { cluster } = this.#options;
     if (broker === undefined) return ['unavailable'];
-    if (ABORT.isUnknownTo(raft, broker)) return ['tooOld'];
     return ABORT.call(cluster.routes, broker, request, TIMEOUT_MS).catch(() => ['unavailable']);
   }
 

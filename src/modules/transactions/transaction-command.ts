@@ -71,9 +71,9 @@ export type TransactionCommand =
       readonly unused: readonly { readonly transactionalId: string; readonly number: number }[];
       readonly touchedMaxMs: number;
     }
-  /** The transaction can only abort. Needs feature level 16. */
+  /** The transaction can only abort. */
   | { readonly kind: 'veto'; readonly transactionalId: string; readonly number: number }
-  /** The first entry after a recovery that may have lost entries. Needs feature level 10. */
+  /** The first entry after a recovery that may have lost entries. */
   | { readonly kind: 'fenceAll' };
 
 const VERSION = 0;

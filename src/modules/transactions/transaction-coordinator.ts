@@ -11,11 +11,9 @@ import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';
 import { fullest, LimitMeter, type Usage } from '../../broker/limits/limit-meter.ts';
 import { Partition } from '../../broker/partition/partition.ts';
 import type { AskTransaction, TransactionLookup, TransactionLookupResult } from '../../broker/partition/transaction.ts';
-import { TRANSACTIONS_NEED_LEVEL } from '../../broker/partition/transaction.ts';
 import { TRANSACTIONAL_ID } from '../../broker/security/rights.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { groupBy } from '../../std/group-by.ts';
 import { ConnectionOrder } from './connection-order.ts';
 import { CoordinatorClient } from './coordinator-client.ts';
@@ -81,14 +79,6 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     serveCommitHolds(raft, this.shardsByPartition());
     JOIN.serve(raft, (lookups) => this.#answer(lookups));
     receiveMarkers({ raft, timers, partitionOf: (place) => replicaOf(cluster, place) });
-  }
-
-  get isEnabled(): boolean {
-    return this.core.cluster.image.featureLevel >= LEVEL.transactions;
-  }
-
-  override get obstacle(): string | undefined {
-    return this.isEnabled ? undefined : TRANSACTIONS_NEED_LEVEL;
   }
 
   nowMs(): number {

@@ -61,7 +61,7 @@ export function isSameIdentity(one: ProducerIdentity, other: ProducerIdentity | 
 
 /** The positions are stored on disk. Never reorder or reuse them. */
 const STATUS: readonly TransactionStatus[] = ['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted'];
-/** Added to the status, from feature level 16 on. */
+/** Added to the status. */
 const VETOED = 0x40;
 const FORMAT = 0;
 const VERSIONS = { min: 0, max: 0 };

@@ -13,7 +13,7 @@ import type { QueueOptions } from '../queue.d.cts';
 
 const MARK = { name: 'retention.unfinished.ms', value: `${QUEUE_UNFINISHED_MS}` };
 const CONFIGS = { [DELAYS]: 'true', [MARK.name]: MARK.value };
-/** For Kafka, and below feature level 16. The cluster's default could be to compact the jobs. */
+/** For Kafka. The cluster's default could be to compact the jobs. */
 const PLAIN_CONFIGS = { 'cleanup.policy': 'delete' };
 
 /** A broker without a controller cannot tell whether the topic exists. */

@@ -2,11 +2,11 @@
 
 import { configsAt } from '../../client/configs.ts';
 import { alterCommand, DELAY_MAX, DELAYS, whyNoDelays } from '../../client/expect-delays.ts';
-import { featureLevelsIn, SOFTWARE } from '../../client/feature-level.ts';
+import { featureLevelsIn, OWN_BROKERS, SOFTWARE } from '../../client/feature-level.ts';
 import type { Endpoint, KafkaClient } from '../../client/kafka-client.ts';
 import { fitsAlone } from '../../client/producer.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
-import { LEVEL } from '../../std/feature-level.ts';
+import { FLOOR_LEVEL } from '../../std/feature-level.ts';
 import { DENIED, hasCode } from '../permissions.ts';
 import { hasId, type JobRecord } from './job-record.ts';
 
@@ -54,10 +54,8 @@ export async function confirmIds(client: KafkaClient, leader: Endpoint): Promise
 }
 
 async function whyNoIds(client: KafkaClient, broker: Endpoint): Promise<string | undefined> {
-  const { before, highest } = await levelsAt(client, broker);
-  if (before >= LEVEL.jobIds) return undefined;
-  const advice = highest < LEVEL.jobIds ? '' : '. Run flotilla cluster raise';
-  return `This cluster would ignore the id, which needs Flotilla at feature level ${LEVEL.jobIds}${advice}`;
+  if ((await levelsAt(client, broker)).before >= FLOOR_LEVEL) return undefined;
+  return `This cluster would ignore the id, which needs ${OWN_BROKERS}`;
 }
 
 async function levelsAt(client: KafkaClient, broker: Endpoint): Promise<ReturnType<typeof featureLevelsIn>> {

@@ -1,10 +1,10 @@
 import { setGroupPaused } from '../../client/admin/group-limits.ts';
 import { describeGroup } from '../../client/admin/groups.ts';
 import { latestConfigs } from '../../client/configs.ts';
+import { OWN_BROKERS } from '../../client/feature-level.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { unlessRejected } from '../../client/request-error.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { LEVEL } from '../../std/feature-level.ts';
 import { checkGroup } from '../options.ts';
 import { hasCode, needs } from '../permissions.ts';
 import type { PauseOptions } from '../queue.d.cts';
@@ -36,7 +36,7 @@ async function expectGroup(client: KafkaClient, group: string): Promise<void> {
 function explain(group: string): (cause: unknown) => never {
   return (cause) => {
     if (!hasCode(cause, ErrorCode.INVALID_CONFIG)) return needs(`AlterConfigs on group ${group}`, [], 'queue')(cause);
-    const need = `Pausing a group needs Flotilla at feature level ${LEVEL.groupLimits}`;
+    const need = `Pausing a group needs ${OWN_BROKERS}`;
     throw new Error(`${need}. ${(cause as Error).message}`, { cause });
   };
 }

@@ -46,13 +46,8 @@ export interface DriverServices {
   /** Appends from other leaders must wait for space that is already being freed. */
   readonly isWalFull: boolean;
 
-  /** The largest entry payload that all brokers of the cluster accept. */
-  readonly entryBytesMax: number;
-  /**
-   * Whether an entry above {@link entryBytesMax} is definitely too large. A broker that just started, or was
-   * partitioned, may not know yet that the cluster's feature level allows it.
-   */
-  exceedsEntryLimit(bytes: number): Promise<boolean>;
+  /** While it is set, only the metadata's leader can be ready. */
+  readonly holdsGroups: boolean;
   /** Whether a proposal of this size fits the broker's in-flight budget and its WAL. */
   hasRoomFor(bytes: number): boolean;
   /** Calls back once, in a pass in which there is room for proposals. */

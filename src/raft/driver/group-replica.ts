@@ -9,6 +9,7 @@ import {
   type LogIndex,
   type Lsn,
   logIndex,
+  METADATA_GROUP_ID,
   type ReplicaId,
   type Term,
 } from '../../std/brands.ts';
@@ -152,6 +153,7 @@ export class GroupReplica implements ReplicaView, Deadline {
   }
 
   get isReady(): boolean {
+    if (this.#context.holdsGroups && this.groupId !== METADATA_GROUP_ID) return false;
     return this.#core?.isReady ?? false;
   }
 
@@ -180,7 +182,7 @@ export class GroupReplica implements ReplicaView, Deadline {
   }
 
   get entryBytesMax(): number {
-    return this.#context.entryBytesMax;
+    return this.#context.config.entryBytesMax;
   }
 
   get uncommittedBytes(): number {
@@ -193,9 +195,7 @@ export class GroupReplica implements ReplicaView, Deadline {
     const reason = this.#refusal(bytes, options?.isRefusedOnFullDisk ?? false);
     if (reason !== undefined) {
       this.#context.metrics.proposalsRefused++;
-      const refuse = (why: typeof reason) => this.#context.enqueue(() => done({ kind: 'refused', reason: why }));
-      if (reason !== 'tooLarge') return refuse(reason);
-      void this.#context.exceedsEntryLimit(bytes).then((isTooLarge) => refuse(isTooLarge ? reason : 'notReady'));
+      this.#context.enqueue(() => done({ kind: 'refused', reason }));
       return;
     }
     this.#context.metrics.proposals++;
@@ -215,7 +215,7 @@ export class GroupReplica implements ReplicaView, Deadline {
   ): Extract<ProposalOutcome, { kind: 'refused' }>['reason'] | undefined {
     if (this.role !== 'leader' || this.removed) return 'notLeader';
     if (!this.isReady) return 'notReady';
-    if (bytes > this.#context.entryBytesMax) return 'tooLarge';
+    if (bytes > this.#context.config.entryBytesMax) return 'tooLarge';
     if (!this.hasRoomFor(bytes)) return 'overloaded';
     return isRefusedOnFullDisk && this.#isSpaceShort() ? 'diskFull' : undefined;
   }

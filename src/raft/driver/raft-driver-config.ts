@@ -1,4 +1,4 @@
-import { ENTRY_BYTES_MAX, releasedEntryBytesMax } from '../../std/size-limits.ts';
+import { ENTRY_BYTES_MAX } from '../../std/size-limits.ts';
 
 /** Times are in milliseconds of driver time. */
 export interface RaftDriverConfig {
@@ -28,8 +28,6 @@ export interface RaftDriverConfig {
 
   /** Payload of the largest entry. */
   readonly entryBytesMax: number;
-  /** The same while the cluster has brokers of the first release, whose WAL allows a quarter of a segment. */
-  readonly releasedEntryBytesMax: number;
   /** Bytes proposed but not applied, above which proposals are rejected. Per broker, at most a quarter of the WAL. */
   readonly groupProposedBytesMax: number;
   readonly brokerProposedBytesMax: number;
@@ -94,7 +92,6 @@ export const RAFT_DRIVER_DEFAULTS: RaftDriverConfig = {
   reviewIntervalMs: 500,
 
   entryBytesMax: ENTRY_BYTES_MAX,
-  releasedEntryBytesMax: releasedEntryBytesMax(32 * 2 ** 20),
   groupProposedBytesMax: 16 * 2 ** 20,
   brokerProposedBytesMax: 64 * 2 ** 20,
   groupReceivedBytesMax: 16 * 2 ** 20,

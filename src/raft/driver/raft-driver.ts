@@ -15,7 +15,7 @@ import type { BrokerId, GroupId, LogIndex, Lsn, ReplicaId } from '../../std/bran
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import { DeadlineHeap } from '../../std/deadline-heap.ts';
 import type { Clock, Random, Timers } from '../../std/environment.ts';
-import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { budgetsOf, type WorkBudgets } from '../../std/work-budgets.ts';
 import { DamageError, type ReplicaStorage } from '../../wal/replica-storage.ts';
@@ -58,7 +58,6 @@ import { ControlSender } from './links/control-sender.ts';
 import { Forwarding } from './links/forwarding.ts';
 import { LinkMeter } from './links/link-meter.ts';
 import { type InboundMessage, MessageDispatch } from './links/message-dispatch.ts';
-import { wholeEntryBytesMax } from './links/message-parts.ts';
 import { Peer } from './links/peer.ts';
 import { encodePeerItem, type PeerItem } from './links/peer-codec.ts';
 import { PeerRequests } from './links/peer-requests.ts';
@@ -86,10 +85,8 @@ export interface RaftDriverOptions {
   readonly featureLevel?: number;
   /** Where clients reach this broker. */
   readonly clientAddresses?: readonly NamedAddress[];
-  /** The cluster's feature level, as far as this broker knows. Defaults to the highest. */
-  readonly clusterLevel?: () => number;
-  /** Brings {@link clusterLevel} up to date; false if that could not be done in time. */
-  readonly refreshClusterLevel?: () => Promise<boolean>;
+  /** No leader of a partition is ready before {@link RaftDriver.releaseGroups}. */
+  readonly holdsGroups?: boolean;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Spreads election timeouts. */
@@ -159,6 +156,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly replicasById = new Map<ReplicaId, GroupReplica>();
   /** Set when the disk is nearly full. The broker then hands over leaderships, and is skipped if a quorum has space. */
   diskFull = false;
+  holdsGroups: boolean;
   fasterNetworks: readonly BrokerId[] = [];
   proposedBytes = 0;
   receivedBytes = 0;
@@ -199,6 +197,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#options = options;
     this.brokerId = options.brokerId;
     this.storeId = options.storeId;
+    this.holdsGroups = options.holdsGroups ?? false;
     const config = { ...RAFT_DRIVER_DEFAULTS, ...options.config };
     // The backlog of a stalled disk enters the WAL all at once, so it must fit.
     const quarter = options.storage.stats.bytesLimit / 4;
@@ -267,15 +266,15 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     return this.#degradation.cause;
   }
 
-  get entryBytesMax(): number {
-    const level = this.#options.clusterLevel?.() ?? HIGHEST_FEATURE_LEVEL;
-    return level < LEVEL.largeEntries ? wholeEntryBytesMax(this) : this.config.entryBytesMax;
-  }
-
-  async exceedsEntryLimit(bytes: number): Promise<boolean> {
-    const { refreshClusterLevel } = this.#options;
-    if (bytes > this.config.entryBytesMax || refreshClusterLevel === undefined) return true;
-    return (await refreshClusterLevel()) && bytes > this.entryBytesMax;
+  /** Lets the leaders of partitions become ready. */
+  releaseGroups(): void {
+    if (!this.holdsGroups) return;
+    this.holdsGroups = false;
+    for (const replica of this.replicas.values()) {
+      if (replica.role !== 'leader' || replica.groupId === METADATA_GROUP_ID) continue;
+      this.#leadershipDirty.add(replica);
+      this.enqueue(() => this.#leading.changed(replica));
+    }
   }
 
   get walShare(): number {

@@ -7,7 +7,7 @@ import { WireReader, WireWriter } from './links/wire.ts';
 import { decodeMembership, encodeMembership } from './membership-codec.ts';
 
 const DESCRIPTOR_VERSION = 1;
-/** Only restored groups have an initial state, which needs feature level 4. */
+/** Only restored groups have an initial state. */
 const RESTORED_DESCRIPTOR_VERSION = 2;
 const CHECKPOINT_VERSION = 1;
 

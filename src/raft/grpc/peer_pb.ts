@@ -354,7 +354,7 @@ export type Handshake = Message<"flotilla.peer.v1.Handshake"> & {
   openedLsn?: bigint | undefined;
 
   /**
-   * The sender's version and commit, for the log. Empty from older brokers.
+   * The sender's version and commit, for the log.
    *
    * @generated from field: string build = 14;
    */

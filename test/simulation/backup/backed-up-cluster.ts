@@ -12,6 +12,7 @@ import { OwnedStore } from '../../../src/modules/bucket/owned-store.ts';
 import { OwnerWatch } from '../../../src/modules/bucket/owner-watch.ts';
 import type { Owner } from '../../../src/modules/bucket/ownership.ts';
 import { tieredRecords } from '../../../src/modules/tier/tiered-records.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import type { Log } from '../../../src/std/log.ts';
 import { Pace } from '../../../src/std/pace.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -53,7 +54,6 @@ export class BackedUpCluster {
     number,
     { readonly backup: Backup; readonly tier: ModelTier; readonly machine: SimulatedMachineTime }
   >();
-  featureLevel = 6;
   /** The backup leader, and a deposed one that has not noticed yet. */
   backupLeaders: readonly (number | undefined)[] = [1, undefined];
   metadataIndex = 0;
@@ -102,7 +102,6 @@ export class BackedUpCluster {
       find: (id) => this.#replica(id, broker, machine),
     });
     const tier = new ModelTier({
-      featureLevel: () => this.featureLevel,
       clusterId: this.clusterId,
       broker,
       machine,
@@ -184,11 +183,11 @@ export class BackedUpCluster {
             isBeingRestored: false,
           }));
         const topicIds = new Set([...this.partitions.values()].map(({ topicId }) => topicId));
-        const { metadataIndex: index, featureLevel } = this;
+        const { metadataIndex: index } = this;
         await this.#pass(machine);
         if (!isCurrent) return undefined;
         return {
-          featureLevel,
+          featureLevel: HIGHEST_FEATURE_LEVEL,
           partitions,
           hasTopic: (topicId) => topicIds.has(topicId),
           encode: () =>

@@ -11,7 +11,6 @@ import { DATA, dataNumberOf, isTiered, TIER } from '../../../src/modules/bucket/
 import { decodeList } from '../../../src/modules/bucket/extent-list.ts';
 import { firstOffset, type Point, type PointRow, restoredExtents } from '../../../src/modules/bucket/point.ts';
 import { newestTiered } from '../../../src/modules/bucket/tiered-extents.ts';
-import { LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 import { DirectStore } from '../cluster/direct-store.ts';
@@ -78,11 +77,11 @@ export class Scenario {
   #freezesAt: 'list' | 'sizeOf' | undefined;
 
   /** Its logs grow long, and their extents move into lists when the feature level is raised. */
-  readonly #migrates: boolean;
+  readonly #hasLists: boolean;
 
-  constructor(seed: number, migrates = false) {
-    this.#migrates = migrates;
-    const settings = migrates ? { ...SETTINGS, rules: { ...SETTINGS.rules, ...SMALL_OBJECTS } } : SETTINGS;
+  constructor(seed: number, hasLists = false) {
+    this.#hasLists = hasLists;
+    const settings = hasLists ? { ...SETTINGS, rules: { ...SETTINGS.rules, ...SMALL_OBJECTS } } : SETTINGS;
     this.random = new SeededRandom(seed);
     this.bucket = new SimulatedBucket(this.time, { seed, latencyMs: (random) => 5 + random.next() * 30 });
     this.cluster = new BackedUpCluster(this.time, this.random.fork(), this.bucket, settings);
@@ -93,15 +92,6 @@ export class Scenario {
       if (operation === this.#freezesAt) this.#freezeBackupLeader();
     };
     this.folder = new BackupFolder(new DirectStore(this.bucket), 'prod/', CLUSTER_ID);
-    // At this level recovery points reference no tiered objects, because older brokers would delete them.
-    if (seed % 5 === 0) this.cluster.featureLevel = 5;
-    else if (seed % 2 === 1 && !migrates) this.cluster.featureLevel = LEVEL.refreshedBackup;
-    if (migrates) {
-      this.time.after(this.random.next() * 40_000, () => {
-        this.cluster.featureLevel = seed % 2 === 0 ? LEVEL.refreshedBackup : LEVEL.extentLists;
-        this.cluster.metadataIndex++;
-      });
-    }
     for (const broker of [1, 2, 3]) this.cluster.start(broker);
     this.create(COORDINATOR);
     this.create({ topicId: TOPICS[0]!, partition: 0 });
@@ -135,12 +125,12 @@ export class Scenario {
       coordinator.apply({ offsets: { ...coordinator.now.offsets, [log.name]: log.now.end } }, nowMs);
     } else if (lot < 0.8 && log.now.end > log.now.start) {
       const { start, end } = log.now;
-      log.moveStart(random.between(start + 1, this.#migrates && lot < 0.795 ? Math.min(end, start + 10) : end), nowMs);
+      log.moveStart(random.between(start + 1, this.#hasLists && lot < 0.795 ? Math.min(end, start + 10) : end), nowMs);
     } else if (lot < 0.86) this.#moveLeader(random.pick([...cluster.partitions.values()]));
     else if (lot < 0.88) cluster.backupLeaders = [random.pick(cluster.running), cluster.backupLeaders[0]];
     else if (lot < 0.89) cluster.backupLeaders = [cluster.backupLeaders[0], undefined];
     else if (lot < 0.9) this.#crash(random.pick([1, 2, 3]));
-    else if (this.#migrates && lot < 0.925 && random.chance(0.8)) this.#copy(log);
+    else if (this.#hasLists && lot < 0.925 && random.chance(0.8)) this.#copy(log);
     else if (lot < 0.91) this.#deleteTopic(log.topicId);
     else if (lot < 0.93) {
       const topicId = random.pick(TOPICS.filter((id) => !this.#deleted.has(id)).slice(0, TOPICS_MAX));
@@ -375,14 +365,13 @@ export class Scenario {
       equal(firstOffset(row), row.logStartOffset, `${name} lacks its first records`);
       const { tier, topicId, partition } = this.cluster.partitions.get(name)!;
       const newest = tier.extents.at(-1);
-      if (newest === undefined || this.cluster.featureLevel < 6) continue;
+      if (newest === undefined) continue;
       equal(newestTiered(row.extents), tieredKey({ topicId, partition }, newest), `${name} has copies`);
     }
   }
 
   /** The newest recovery point has no batch with records that compaction has removed. */
   async checkRefreshed(): Promise<void> {
-    if (this.cluster.featureLevel < LEVEL.refreshedBackup) return;
     for (const row of (await this.points()).at(-1)!.rows) {
       const { name, now, borders, isCompacted } = this.known.get(`${row.topicId}-${row.partition}`)!;
       if (!isCompacted) continue;
@@ -431,8 +420,8 @@ function recordsFrom(start: number, end: number): number[] {
   return Array.from({ length: end - start }, (_, i) => start + i);
 }
 
-export async function runBackupScenario(seed: number, migrates = false): Promise<RestoredPoints> {
-  const scenario = new Scenario(seed, migrates);
+export async function runBackupScenario(seed: number, hasLists = false): Promise<RestoredPoints> {
+  const scenario = new Scenario(seed, hasLists);
   const { time, random } = scenario;
   try {
     for (let step = 0; step < 1_500; step++) {

@@ -5,8 +5,8 @@ import type { BackfillRequest } from '../../../src/modules/backup/points/backup-
 import { EXTENT_RULES } from '../../../src/modules/backup/points/extent-rules.ts';
 import { POINTS_KEPT } from '../../../src/modules/backup/points/retained-points.ts';
 import { BackupFolder } from '../../../src/modules/bucket/backup-folder.ts';
-import { type Point, type PointRow, sizeOfRecords } from '../../../src/modules/bucket/point.ts';
-import { LEVEL } from '../../../src/std/feature-level.ts';
+import { pointKey } from '../../../src/modules/bucket/backup-keys.ts';
+import { encodePoint, type Point, type PointRow, sizeOfRecords } from '../../../src/modules/bucket/point.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 import { DirectStore } from '../cluster/direct-store.ts';
@@ -36,8 +36,7 @@ export class CompactedBackup {
     sweepMs: HOUR_MS,
   });
 
-  constructor(featureLevel: number = LEVEL.refreshedBackup) {
-    this.cluster.featureLevel = featureLevel;
+  constructor() {
     this.cluster.start(1);
     for (const partition of [0, 1]) this.cluster.create({ topicId: TOPIC_ID, partition });
     this.cluster.partitions.get(`${TOPIC_ID}-0`)!.append(1, this.time.wallMs());
@@ -85,15 +84,21 @@ export function isRefresh(request: object): request is BackfillRequest {
   return 'refresh' in request;
 }
 
-/** A backup from a lower feature level, which is in lists and many times as large as its idle log. */
+/** A backup whose rows say nothing about compaction, as in an old point. It is in lists and many times as large as its idle log. */
 export async function overgrown(dirtyRecords = 35): Promise<CompactedBackup> {
-  const stage = new CompactedBackup(LEVEL.refreshedBackup - 1);
+  const stage = new CompactedBackup();
   for (let round = 0; round < 40; round++) await stage.append(2 * KEYS);
-  stage.compact(stage.log.now.end - dirtyRecords);
   await stage.time.runFor(4 * INTERVAL_MS);
   const row = await stage.row();
   deepEqual([sizeOfRecords(row), row.extents.some(({ list }) => list)], [80 * KEYS * RECORD_BYTES, true]);
-  stage.cluster.featureLevel = LEVEL.refreshedBackup;
-  stage.cluster.metadataIndex++;
+  stage.cluster.kill(1);
+  stage.compact(stage.log.now.end - dirtyRecords);
+  const point = await stage.newest();
+  const unmeasured = { ...point, rows: point.rows.map(({ compaction: _, ...each }) => each) };
+  const key = stage.folder.keyOf(pointKey(point.number));
+  await stage.folder.store.remove([key]);
+  await stage.folder.store.create(key, [encodePoint(unmeasured)]);
+  stage.cluster.start(1);
+  for (const partition of stage.cluster.partitions.values()) partition.leader = 1;
   return stage;
 }

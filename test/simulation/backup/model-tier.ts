@@ -11,7 +11,6 @@ import { ListReader } from '../../../src/modules/tier/list-reader.ts';
 import { ListWriter } from '../../../src/modules/tier/list-writer.ts';
 import { TierRemovals } from '../../../src/modules/tier/tier-removals.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
-import { LEVEL } from '../../../src/std/feature-level.ts';
 import { toHex } from '../../../src/std/hex.ts';
 import { SILENT_LOG } from '../../../src/std/log.ts';
 import type { ObjectStore } from '../../../src/std/object-store.ts';
@@ -31,7 +30,6 @@ interface ModelTierOptions {
   readonly store: ObjectStore;
   readonly random: SeededRandom;
   partitions(): Iterable<ModelPartition>;
-  featureLevel(): number;
   topicIds(): Promise<ReadonlySet<string> | undefined>;
 }
 
@@ -107,7 +105,7 @@ export class ModelTier {
 
   /** This broker's view, which is stale if it was deposed. */
   #viewOf(partition: ModelPartition): TierablePartition {
-    const { broker, machine, featureLevel } = this.#options;
+    const { broker, machine } = this.#options;
     const known = this.#views.get(partition);
     if (known !== undefined) return known;
     const seen = (): { readonly tier: TierState; readonly term: number | undefined } => {
@@ -131,7 +129,7 @@ export class ModelTier {
         return partition.now.start;
       },
       get listableOffset() {
-        return featureLevel() >= LEVEL.extentLists ? seen().tier.releasedOffset : 0;
+        return seen().tier.releasedOffset;
       },
       async relist(change) {
         if (partition.leader !== broker) return false;

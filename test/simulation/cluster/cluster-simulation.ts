@@ -9,7 +9,7 @@ import { PartitionStateMachine } from '../../../src/broker/partition/partition-s
 import { INTRODUCTION_INTERVAL_MS } from '../../../src/raft/identity/formation.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
-import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../../src/std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { checkHistory, type Verdict } from '../../chaos/checker/check-history.ts';
 import { Mark } from '../../chaos/history/history.ts';
@@ -273,7 +273,7 @@ export class ClusterSimulation {
       plan,
       history: this.#history,
       nodes: this.#nodes,
-      truth: new ClusterTruth(this.#oracle, this.#nodes, (key) => this.#groupOf(key)),
+      truth: new ClusterTruth(this.#oracle, (key) => this.#groupOf(key)),
       tempo: this.#tempo,
       fail,
       log: (line) => this.#log(line),
@@ -662,9 +662,7 @@ export class ClusterSimulation {
   async #assignEverything(fleet: ConsumerFleet): Promise<void> {
     // Members that crashed or sleep keep their partitions for a session, by a clock that may run at half speed.
     const limitMs = CONVERGE_MS + 4 * this.plan.fleet!.sessionTimeoutMs;
-    // Some upgrades never raise the feature level.
-    const isSettled = (): boolean =>
-      newestImage(this.#nodes)!.featureLevel < LEVEL.consumerGroups || fleet.problem() === undefined;
+    const isSettled = (): boolean => fleet.problem() === undefined;
     if (!(await this.#runUntil(this.#time.now + limitMs, isSettled))) {
       throw new Violation(`${limitMs} ms after everything healed, ${fleet.problem()}`);
     }
@@ -805,7 +803,7 @@ export class ClusterSimulation {
     const { backup, restorer } = this.#backup;
     const image = newestImage(core)!;
     const hasAll = core.length === this.#nodes.length;
-    if (hasAll && image.featureLevel >= LEVEL.topicRestore && image.topics.has(TOPIC_NAMES[0])) {
+    if (hasAll && image.topics.has(TOPIC_NAMES[0])) {
       await this.#settle(restorer.restoreLast(backup.bucket), BACKUP_MS, 'A restore in a healthy cluster');
       const isWhole = (): boolean =>
         core.every((node) => [...(imageOf(node)?.restoredTopics.values() ?? [])].every(({ isComplete }) => isComplete));

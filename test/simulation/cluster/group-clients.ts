@@ -20,7 +20,6 @@ const OFFSET_FETCH_VERSION = 5;
 /** An occasional pause of the register's writer. */
 const REST_MS = 1_500;
 /** The pause after GROUP_MAX_SIZE_REACHED. */
-const TOO_LARGE_REST_MS = 500;
 
 interface Membership {
   readonly generation: number;
@@ -209,7 +208,6 @@ export class GroupMember extends Actor {
   readonly #coordinator: RoutedConnection;
   readonly #offsets: GroupOffsets;
   #memberId = '';
-  #wasTooLarge = false;
 
   constructor(context: ActorContext, options: GroupMemberOptions) {
     super(context);
@@ -247,10 +245,6 @@ export class GroupMember extends Actor {
     if (connection === undefined) return undefined;
     const patienceMs = 4 * sessionTimeoutMs;
     const { memberBytes } = this.context.plan;
-    const isTooLarge = memberBytes > 0 && !this.context.truth.takesLargeEntries;
-    // A member learns that a generation was too large when it joins the next one.
-    const mayBeTooLarge = isTooLarge || this.#wasTooLarge;
-    this.#wasTooLarge = isTooLarge;
     const joined = await connection.request(
       joinGroupApi,
       5,
@@ -265,12 +259,6 @@ export class GroupMember extends Actor {
       },
       patienceMs,
     );
-    if (joined.errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED && mayBeTooLarge) {
-      // A real consumer exits on this error, and is restarted.
-      this.#memberId = '';
-      await this.context.client.rest(TOO_LARGE_REST_MS);
-      return undefined;
-    }
     expectSurvivedCode(this.context.client, 'JoinGroup', joined.errorCode);
     if (joined.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
       this.#memberId = joined.memberId;

@@ -14,7 +14,6 @@ import { RoutedConnection, type VirtualClient } from './virtual-client.ts';
 
 /** The new name of the mixed field's numeric column. */
 export const FORMER_MIXED_FIELD = `${MIXED_FIELD}_before`;
-/** A replay reads dead-letter files one at a time. */
 const TIMEOUT_MS = 600_000;
 const RETRY_MS = 200;
 

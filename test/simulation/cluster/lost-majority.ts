@@ -1,8 +1,3 @@
-/**
- * Destroys the disks of a majority of brokers at a moment when every replica has everything, and recovers the cluster.
- * Nothing may be lost then, so all checks that follow hold as in any other seed.
- */
-import { LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { Violation } from '../raft-oracle.ts';
 import { newestImage } from './node-image.ts';
@@ -48,7 +43,7 @@ export class LostMajority {
 
   /** In some of the other seeds, all brokers stop gracefully and lose only their WALs. */
   choosesWals(): boolean {
-    return this.#random.chance(WALS_SHARE) && newestImage(this.#nodes)!.featureLevel >= LEVEL.checkpointCopy;
+    return this.#random.chance(WALS_SHARE);
   }
 
   async loseWalsAndRecover(client: VirtualClient): Promise<void> {

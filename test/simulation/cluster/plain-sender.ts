@@ -2,7 +2,6 @@
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
-import { COMMAND_OVERHEAD_BYTES_MAX, releasedEntryBytesMax } from '../../../src/std/size-limits.ts';
 import { nameOfCode, outcomeOfCode } from '../../chaos/clients/outcome.ts';
 import type { SendMop } from '../../chaos/history/history.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -34,13 +33,6 @@ export class PlainSender extends Actor {
     this.#leader.close();
   }
 
-  /** Largest batch that must not be refused for its size. */
-  #takenBytesMax(): number {
-    const { plan, truth } = this.context;
-    if (truth.takesLargeEntries) return Number(plan.properties['message.max.bytes']);
-    return releasedEntryBytesMax(plan.overrides['wal.segment.bytes']!) - COMMAND_OVERHEAD_BYTES_MAX;
-  }
-
   async #sendOne(): Promise<void> {
     const connection = await this.#leader.get();
     if (connection === undefined) return;
@@ -58,7 +50,7 @@ export class PlainSender extends Actor {
       })),
       chooseCompression(random, compresses),
     );
-    const takenBytesMax = this.#takenBytesMax();
+    const takenBytesMax = Number(this.context.plan.properties['message.max.bytes']);
     try {
       const { responses } = await connection.request(
         produceApi,

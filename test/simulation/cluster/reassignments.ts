@@ -1,7 +1,6 @@
 /** Random reassignments, changes of the preferred leader, and draining or undraining of brokers. */
 import { encodeMetadataCommand } from '../../../src/broker/cluster/metadata/metadata-command.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
-import { LEVEL } from '../../../src/std/feature-level.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { imageOf } from './node-image.ts';
 import type { SimulatedNode } from './simulated-node.ts';
@@ -14,7 +13,7 @@ export function reassign(nodes: readonly SimulatedNode[], random: SeededRandom, 
   const image = controller === undefined ? undefined : imageOf(controller);
   const group = controller?.driver?.get(METADATA_GROUP_ID);
   if (image === undefined || group?.isReady !== true || image.topics.size === 0) return false;
-  if (image.featureLevel >= LEVEL.reassignment && random.chance(DRAINS)) {
+  if (random.chance(DRAINS)) {
     const brokerId = random.pick([...image.brokers.keys()]);
     const isDrained = !image.drained.has(brokerId);
     log(`broker ${brokerId} is ${isDrained ? 'drained' : 'undrained'}`);

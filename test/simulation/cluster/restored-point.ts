@@ -20,7 +20,6 @@ import {
   restoredExtents,
 } from '../../../src/modules/bucket/point.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
-import { LEVEL } from '../../../src/std/feature-level.ts';
 import type { OffsetRange } from '../../../src/std/offset-range.ts';
 import { expandPoint } from '../../support/expand-point.ts';
 import { contentOf } from '../../support/write-backup.ts';
@@ -83,7 +82,7 @@ export async function checkRestored(
   let compared = 0;
   for (const node of nodes) compared += await compare(cluster, node, expandPoint(point, objectOf), objectOf);
   const registry = imageOf(nodes[0]!)!.schemas;
-  if (point.featureLevel >= LEVEL.schemas) schemas?.ledger.checkRestored(registry);
+  schemas?.ledger.checkRestored(registry);
   const typed = cluster.groupIdOf(TYPED);
   if (typed !== undefined && !(skipDamaged && registry.schemas.size === 0)) {
     const { driver } = nodes.find((node) => node.driver!.get(typed) !== undefined)!;

@@ -6,7 +6,7 @@ import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadat
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { updateFeaturesApi } from '../../../src/kafka-protocol/messages/update-features.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../../src/std/brands.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import type { ClusterFaultsOptions } from './cluster-faults.ts';
 import { imageOf } from './node-image.ts';
 import type { SimulatedNode } from './simulated-node.ts';
@@ -51,7 +51,7 @@ export class RollingUpgrade {
   /** Before any broker starts. */
   prepare(): void {
     const { nodes, random } = this.#options;
-    this.#olderLevel = 1 + random.below(HIGHEST_FEATURE_LEVEL - 1);
+    this.#olderLevel = FLOOR_LEVEL + random.below(HIGHEST_FEATURE_LEVEL - FLOOR_LEVEL);
     for (const node of nodes) node.highestFeatureLevel = this.#olderLevel;
   }
 

@@ -5,6 +5,7 @@
  */
 import { PartitionCompaction } from '../../../src/broker/partition/compaction/partition-compaction.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
+import { encodeCompactionCommand } from '../../../src/broker/partition/partition-command.ts';
 import { AbortLookup } from '../../../src/broker/partition/transactions/abort-lookup.ts';
 import {
   encodeEndTransactions,
@@ -14,7 +15,6 @@ import { RecordBatch } from '../../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../src/kafka-protocol/records.ts';
 import type { StateCheckpoint } from '../../../src/raft/state-machine.ts';
 import { term } from '../../../src/std/brands.ts';
-import { LEVEL } from '../../../src/std/feature-level.ts';
 import { PromiseCache } from '../../../src/std/promise-cache.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { batchesCommand, PartitionFixture } from '../../support/partition-fixture.ts';
@@ -131,7 +131,7 @@ class History {
     if (this.#open.length > 0 && random.chance(0.5)) {
       const isCommitted = random.chance(0.5);
       const marker = { ...PRODUCER, number: this.#number++, isCommitted, coordinatorTerm: 1 };
-      this.entries.push(encodeEndTransactions(step, step, [marker], { blockSize: 1 }));
+      this.entries.push(encodeEndTransactions(step, step, [marker], 1));
       if (isCommitted) this.committed.push(...this.#open);
       this.#open = [];
     } else if (random.chance(0.4)) {
@@ -158,6 +158,7 @@ export async function compactedReplicas(seed: number): Promise<void> {
     if (random.chance(0.1)) replicas = random.shuffle(replicas);
     const [leader, ...followers] = replicas as [Replica, ...Replica[]];
     leader.follow(entries);
+    const endBefore = leader.stateMachine.log.endOffset;
     if (step % QUIET_EVERY < QUIET_EVERY - QUIET_STEPS) history.write(step, leader.stateMachine.log.endOffset, random);
     leader.follow(entries);
     const compaction = new PartitionCompaction({
@@ -165,15 +166,19 @@ export async function compactedReplicas(seed: number): Promise<void> {
       replica: leader.stateMachine,
       clock: time,
       settings: () => ({ cleanupPolicy: 'compact', compaction: EAGER, isExported: false }),
-      featureLevel: () => (step < raisedAt ? LEVEL.compaction : LEVEL.compactionRules2),
       confirmSettings: (done) => done(true),
       isReady: () => true,
       exportedOffset: () => undefined,
       nextTimeMs: () => step,
     });
-    await compaction.maintain(step, async () =>
-      Math.min(...followers.map(({ stateMachine }) => stateMachine.durablyCompactedTo)),
-    );
+    // A stored log may have been compacted by the first rules, which stay until every replica has caught up.
+    const isOld = step < raisedAt;
+    const slowest = Math.min(...followers.map(({ stateMachine }) => stateMachine.durablyCompactedTo));
+    const to = Math.min(endBefore, leader.stateMachine.lastStableOffset);
+    if (!isOld || leader.stateMachine.compaction.to > 0)
+      await compaction.maintain(step, async () => (isOld ? 0 : slowest));
+    else if (to > 0 && to < leader.stateMachine.log.endOffset)
+      entries.push(encodeCompactionCommand({ kind: 'compact', timeMs: step, to, removeTo: 0, rules: 1 }));
     leader.follow(entries);
     for (const replica of replicas) {
       if (random.chance(0.1)) await replica.catchUp(leader);

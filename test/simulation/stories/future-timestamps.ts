@@ -1,7 +1,7 @@
 /** A producer sends one timestamp in microseconds. Retention goes on, and deletes nothing early. */
 import { raiseFeatureLevel } from '../../../src/client/feature-level.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
-import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../../src/std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import { findingsOf } from '../cluster/recovery-operator.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';
 import { clientOf, expectSame, write } from './recovery/recovery-stage.ts';
@@ -10,13 +10,15 @@ import { fillTieredTopic, RECORDS, STEP_MS, TIERED_CONFIGS, TOPIC } from './tier
 
 const RETENTION_MS = 60_000;
 const RETENTION = { name: 'retention.ms', value: `${RETENTION_MS}` };
+/** Topics of this level keep future timestamps. */
+const OLD_LEVEL = 15;
 const MARGIN_MS = 5_000;
 
 /** A topic from before the upgrade keeps its records until the operator follows doctor's advice. */
 export async function futureTimestamps(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, { 'log.retention.check.interval.ms': '1000' });
   const { nodes, time, random } = cluster;
-  for (const node of nodes) node.highestFeatureLevel = LEVEL.futureTimestamps - 1;
+  for (const node of nodes) node.highestFeatureLevel = OLD_LEVEL;
   await cluster.form();
   await cluster.createTopic('old', [RETENTION]);
   await write(cluster, 'before', 2, 'old');

@@ -28,6 +28,7 @@ import { evictedProducers } from './evicted-producers.ts';
 import { expiredNeighbour } from './expired-neighbour.ts';
 import { FETCH_STORIES } from './fetch/fetch-stories.ts';
 import { firstPointOfTopic } from './first-point-of-topic.ts';
+import { raisedToFloor, recoveredBelowFloor } from './floor.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { futureTimestamps, tieredFutureTimestamp } from './future-timestamps.ts';
 import { GROUP_STORIES } from './groups/group-stories.ts';
@@ -187,6 +188,8 @@ export const STORIES = {
   frozenLeader,
   fullVolume,
   futureTimestamps,
+  raisedToFloor,
+  recoveredBelowFloor,
   tieredFutureTimestamp,
   gatewayFaults,
   gentleRestarts,

@@ -7,7 +7,6 @@ import { aclProblem } from '../../security/acl-problem.ts';
 import { CLUSTER } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
-import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import { ACLS } from '../metadata/metadata-limits.ts';
 import { aclBytes } from '../metadata/metadata-usage.ts';
@@ -116,9 +115,9 @@ export const deleteAcls: ChangeDefinition<DeleteAcls, readonly DeletedAcls[], Al
   },
 };
 
-function refusalOf({ state, isAllowed }: PlanContext, count: number): Outcome | undefined {
+function refusalOf({ isAllowed }: PlanContext, count: number): Outcome | undefined {
   if (!isAllowed(CLUSTER.alter)) return notAllowed(CLUSTER.alter);
-  return count > ACLS_PER_REQUEST_MAX ? tooMany(count) : securityLevelRefusal(state);
+  return count > ACLS_PER_REQUEST_MAX ? tooMany(count) : undefined;
 }
 
 function tooMany(count: number): Outcome {

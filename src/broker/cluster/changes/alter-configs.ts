@@ -3,7 +3,6 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
 import { brokerId } from '../../../std/brands.ts';
 import { countBy } from '../../../std/count-by.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import {
   CLUSTER_CONFIGS,
   changeBrokerConfigs,
@@ -11,7 +10,6 @@ import {
   changeTopicConfigs,
 } from '../../config/config-change.ts';
 import { levelRefusal } from '../../config/config-effects.ts';
-import { EXEMPT_CLIENT_IDS } from '../../config/gateway-properties.ts';
 import { ASSIGNMENT_INTERVAL } from '../../config/group-config.ts';
 import { groupTimeProperties, outOfBounds } from '../../config/group-config-rules.ts';
 import { localRetentionFlaw } from '../../config/remote-storage-rules.ts';
@@ -20,7 +18,6 @@ import { configRight } from '../../security/config-rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
 import type { ConfigChange } from '../controller/change-requests.ts';
-import { movesLevelRefusal } from '../controller/level-refusals.ts';
 import { type ConfigEntries, readConfigs, sortedConfigs, writeConfigs } from '../metadata/config-entries.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
@@ -53,8 +50,6 @@ export interface AlterConfigsChange {
 
 /** By stored code. */
 const RESOURCES = ['topic', 'broker', 'group'] as const;
-/** Broker properties that became dynamic at a later feature level. */
-const DYNAMIC_SINCE = { [EXEMPT_CLIENT_IDS]: LEVEL.gateway, [ASSIGNMENT_INTERVAL]: LEVEL.consumerGroups };
 /** A topic or broker always has this much room, so that an operator can shorten a retention or set a throttle. */
 const CONFIG_BYTES_FREE = 512;
 
@@ -173,10 +168,6 @@ function nextConfigs(context: PlanContext, change: ConfigChange): ResourceConfig
   if (change.resourceName !== '') return nextOwnConfigs(state, change);
   const next = changeBrokerConfigs(state.brokerConfigs.get('') ?? new Map(), change.operations);
   if (next.kind === 'refused') return refuse(next.errorCode, next.message);
-  for (const [name, level] of Object.entries(DYNAMIC_SINCE)) {
-    if (!next.configs.has(name) || state.featureLevel >= level) continue;
-    return refuse(ErrorCode.INVALID_CONFIG, needsLevel(`Config ${name}`, level, state.featureLevel));
-  }
   const flaw =
     levelRefusal(CLUSTER_CONFIGS, next.configs, state.featureLevel) ??
     assignmentIntervalFlaw(context, change) ??
@@ -200,5 +191,5 @@ function nextOwnConfigs(state: MetadataState, { resourceName, operations }: Conf
   const next = changePerBrokerConfigs(current, operations);
   if (next.kind === 'refused') return refuse(next.errorCode, next.message);
   if (current.size === 0 && next.configs.size === 0) return OK;
-  return movesLevelRefusal(state) ?? { resource: 'broker', name: resourceName, configs: [...next.configs] };
+  return { resource: 'broker', name: resourceName, configs: [...next.configs] };
 }

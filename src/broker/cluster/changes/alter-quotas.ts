@@ -6,7 +6,6 @@ import { entityProblem, limitProblem } from '../../security/quota-rules.ts';
 import { CLUSTER } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
-import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import { QUOTAS } from '../metadata/metadata-limits.ts';
 import { quotaBytes } from '../metadata/metadata-usage.ts';
@@ -55,7 +54,7 @@ export const alterClientQuotas: ChangeDefinition<AlterClientQuotas, readonly Out
     const { state, isAllowed } = context;
     const known = state.security.quotas;
     const next = new Map<string, ClientQuota>();
-    const refusal = isAllowed(CLUSTER.alterConfigs) ? securityLevelRefusal(state) : notAllowed(CLUSTER.alterConfigs);
+    const refusal = isAllowed(CLUSTER.alterConfigs) ? undefined : notAllowed(CLUSTER.alterConfigs);
     const room = new MetadataRoom(context);
     const outcomes = changes.map(({ entity: asked, limits }): Outcome => {
       if (refusal !== undefined) return refusal;

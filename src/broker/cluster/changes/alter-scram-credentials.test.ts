@@ -61,12 +61,10 @@ describe('users', () => {
     expect(idOf()).not.toBe(first);
   });
 
-  test('can be changed only with permission and at the required feature level', async () => {
+  test('can be changed only with permission', async () => {
     const guarded = await FakeMetadataCluster.start({ authorizes: true });
     const upsertions = [credential('alice')];
     expect(await alter(guarded, { upsertions }, ASKER)).toEqual({ alice: ErrorCode.CLUSTER_AUTHORIZATION_FAILED });
-    const mixed = await FakeMetadataCluster.start({ levels: [6, 5, 6] });
-    expect(await alter(mixed, { upsertions })).toEqual({ alice: ErrorCode.UNSUPPORTED_VERSION });
   });
 
   test('are bootstrapped by the first broker that gets SASL, although the controller has none yet', async () => {

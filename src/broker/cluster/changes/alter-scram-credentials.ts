@@ -13,7 +13,6 @@ import {
 } from '../../security/scram-credential.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { notAllowed, OK, refuse } from '../controller/change-outcomes.ts';
-import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import { CREDENTIALS } from '../metadata/metadata-limits.ts';
 import { credentialBytes } from '../metadata/metadata-usage.ts';
@@ -95,7 +94,7 @@ function refusalsOf(
   { state, limits, onLimit, isRepeat, isAllowed }: PlanContext,
   { deletions, upsertions }: AlterScramCredentialsChange,
 ): ReadonlyMap<string, Outcome> {
-  const refusal = isAllowed(CLUSTER.alter) ? securityLevelRefusal(state) : notAllowed(CLUSTER.alter);
+  const refusal = isAllowed(CLUSTER.alter) ? undefined : notAllowed(CLUSTER.alter);
   if (refusal !== undefined) return new Map([...deletions, ...upsertions].map(({ user }) => [user, refusal]));
   const refusals = new Map<string, Outcome>();
   const { credentials } = state.security;

@@ -1,8 +1,7 @@
-import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
-import { OK, refuse } from '../controller/change-outcomes.ts';
+import { OK } from '../controller/change-outcomes.ts';
 import { readTakenOver, type TakenOverBackup, writeTakenOver } from '../metadata/ownership-state.ts';
+import { hasAt } from '../migrations/earlier-levels.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
@@ -17,14 +16,10 @@ export const backupTakenOver: CommandDefinition<BackupTakenOver> & ChangeDefinit
   code: 31,
   write: (writer, { backup }) => writeTakenOver(writer, backup),
   read: (reader) => ({ backup: readTakenOver(reader) }),
-  plan({ state: { featureLevel } }, change) {
-    if (featureLevel >= LEVEL.takeOver) return { command: change, finish: () => OK };
-    const message = needsLevel('Taking over', LEVEL.takeOver, featureLevel);
-    return { command: undefined, finish: () => refuse(ErrorCode.INVALID_REQUEST, message) };
-  },
+  plan: (_, change) => ({ command: change, finish: () => OK }),
   apply(state, { backup }) {
     const { ownership, featureLevel } = state;
-    if (featureLevel < LEVEL.takeOver) return { state, result: DONE };
+    if (!hasAt(featureLevel, 'takeOver')) return { state, result: DONE };
     const others = ownership.takenOver.filter(({ clusterId }) => clusterId !== backup.clusterId);
     return { state: state.with({ ownership: { ...ownership, takenOver: [...others, backup] } }), result: DONE };
   },

@@ -15,7 +15,6 @@ export const confirmRetention: CommandDefinition<ConfirmRetention> & ChangeDefin
   write: (writer, { topicIds }) => writeList(writer, topicIds, (topicId) => writer.uuid(topicId)),
   read: (reader) => ({ topicIds: readList(reader, () => reader.uuid()) }),
   plan({ state }, change) {
-    // No topic is paused below the feature level, so older brokers never get this command.
     const topicIds = change.topicIds.filter((topicId) => state.topicById(topicId)?.isRetentionPaused);
     return { command: topicIds.length === 0 ? undefined : { ...change, topicIds }, finish: () => OK };
   },

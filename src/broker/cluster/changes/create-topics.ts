@@ -1,7 +1,6 @@
 import { ZERO_UUID } from '../../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { countBy } from '../../../std/count-by.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
@@ -9,6 +8,7 @@ import type { NewTopic, NewTopicOutcome } from '../controller/change-requests.ts
 import { readConfigs, sortedConfigs, writeConfigs } from '../metadata/config-entries.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import type { TopicImage } from '../metadata/metadata-image.ts';
+import { hasAt } from '../migrations/earlier-levels.ts';
 import { loadOf } from '../placement/placement.ts';
 import type { ItemOutcome } from './applied.ts';
 import { awaitsRestore, RESTORE_AWAITED } from './awaits-restore.ts';
@@ -144,7 +144,7 @@ export const createTopics: CommandDefinition<CreateTopics> &
         isInternal: topic.isInternal,
         partitions: placed.placements,
         configs: sortedConfigs(topic.configs),
-        ...(state.featureLevel >= LEVEL.futureTimestamps && { expiresFutureTimestamps: true }),
+        ...(hasAt(state.featureLevel, 'topicFlags') && { expiresFutureTimestamps: true }),
       });
       ids.set(topic.topicId, topic.name);
       outcomes.push('done');

@@ -2,7 +2,6 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { OK, refuse } from '../controller/change-outcomes.ts';
-import { movesLevelRefusal } from '../controller/level-refusals.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
@@ -22,11 +21,9 @@ export const drainBroker: CommandDefinition<DrainBroker> & ChangeDefinition<Drai
   },
   read: (reader) => ({ brokerId: brokerId(reader.uvarint()), isDrained: reader.bool() }),
   plan({ state }, change) {
-    const refusal =
-      movesLevelRefusal(state) ??
-      (state.brokers.has(change.brokerId)
-        ? undefined
-        : refuse(ErrorCode.BROKER_ID_NOT_REGISTERED, `Broker ${change.brokerId} is not registered`));
+    const refusal = state.brokers.has(change.brokerId)
+      ? undefined
+      : refuse(ErrorCode.BROKER_ID_NOT_REGISTERED, `Broker ${change.brokerId} is not registered`);
     const isNews = state.drained.has(change.brokerId) !== change.isDrained;
     return { command: refusal === undefined && isNews ? change : undefined, finish: () => refusal ?? OK };
   },

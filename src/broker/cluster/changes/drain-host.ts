@@ -1,5 +1,4 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { OK, refuse } from '../controller/change-outcomes.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
@@ -34,9 +33,6 @@ export const drainHost: CommandDefinition<DrainHost> & ChangeDefinition<DrainHos
 };
 
 function hostRefusal(state: MetadataState, host: string): Outcome | undefined {
-  if (state.featureLevel < LEVEL.hosts) {
-    return refuse(ErrorCode.UNSUPPORTED_VERSION, needsLevel('Naming a host', LEVEL.hosts, state.featureLevel));
-  }
   const { names } = hostsOf(state);
   if (names.includes(host)) return undefined;
   const known = names.length === 0 ? '' : `. The hosts are ${names.join(', ')}`;

@@ -1,7 +1,6 @@
 /** Changes the schema registry. The controller plans the edits, and apply only checks that their state is unchanged. */
 
 import { REGISTRY_ERROR, RegistryError } from '../../../admin-api/registry-error.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { sizeText } from '../../../std/size-text.ts';
 import { itemOutcomes } from '../controller/change-outcomes.ts';
 import { SCHEMA_BYTES } from '../metadata/metadata-limits.ts';
@@ -70,8 +69,7 @@ export const changeSchemas: ChangeDefinition<ChangeSchemas, SchemasChanged, Edit
 };
 
 function allowedEdits(context: PlanContext, { request, isRestore }: ChangeSchemas): PlannedEdits {
-  const { schemas, featureLevel } = context.state;
-  refuseBelowSchemaLevel(featureLevel);
+  const { schemas } = context.state;
   for (const [right, name] of rightsFor(schemas, request)) {
     if (!context.isAllowed(right, name)) throw denial(right, name);
   }
@@ -86,10 +84,4 @@ function allowedEdits(context: PlanContext, { request, isRestore }: ChangeSchema
     REGISTRY_ERROR.tooLarge,
     `The registry has reached its limit of ${sizeText(SCHEMA_STATE_BYTES_MAX)}. Delete unused subjects permanently`,
   );
-}
-
-/** Also checked before a change is forwarded, because a controller of an older version would not know it. */
-export function refuseBelowSchemaLevel(featureLevel: number): void {
-  if (featureLevel >= LEVEL.schemas) return;
-  throw new RegistryError(REGISTRY_ERROR.notPermitted, needsLevel('The schema registry', LEVEL.schemas, featureLevel));
 }

@@ -2,13 +2,14 @@ import { describe, expect, test } from 'vitest';
 import { FakeMetadataCluster } from '../../../../test/fakes/fake-metadata-cluster.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID } from '../../../std/brands.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { StoreReplacedError } from '../membership/broker-registrar.ts';
 import { refuseStore } from '../membership/store-policy.ts';
 import { decodeMetadataCommand } from '../metadata/metadata-command.ts';
 import { decodeMetadataState, encodeMetadataState } from '../metadata/metadata-state-codec.ts';
 
+const [OLD, NEW] = [FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL];
 const OPTIONS = { validateOnly: false, timeoutMs: 10_000 };
 
 function raise(cluster: FakeMetadataCluster, level: number, at = 2, options = OPTIONS): Promise<Outcome> {
@@ -23,82 +24,74 @@ function levels(cluster: FakeMetadataCluster): number[] {
   return cluster.brokers.map(({ controller }) => controller.image.featureLevel);
 }
 
-/** A cluster formed by the first release, with some brokers upgraded since. */
+/** A cluster formed by the latest release, with some brokers upgraded since. */
 async function upgradedCluster(options: { brokers?: number; tasks?: boolean; upgraded: readonly number[] }) {
   const { upgraded, ...rest } = options;
-  const cluster = await FakeMetadataCluster.start({ ...rest, levels: new Array(options.brokers ?? 3).fill(1) });
+  const cluster = await FakeMetadataCluster.start({ ...rest, levels: new Array(options.brokers ?? 3).fill(OLD) });
   for (const id of upgraded) cluster.upgrade(id);
   return cluster;
 }
 
-/** The first release can decode only data whose first byte is 1. */
+/** The latest release can decode only data of its own level. */
 function expectReleasedForm(cluster: FakeMetadataCluster): void {
   for (const { payload } of cluster.network.sharedGroup(METADATA_GROUP_ID).entries) {
-    if (payload !== undefined) decodeMetadataCommand(payload, 1);
+    if (payload !== undefined) decodeMetadataCommand(payload, OLD);
   }
-  for (const { controller } of cluster.brokers) decodeMetadataState(encodeMetadataState(controller.image), 1);
+  for (const { controller } of cluster.brokers) decodeMetadataState(encodeMetadataState(controller.image), OLD);
 }
 
 describe('The feature level', () => {
   test('of a new cluster is the highest that its voters support', async () => {
     expect(levels(await FakeMetadataCluster.start())).toEqual(new Array(3).fill(HIGHEST_FEATURE_LEVEL));
-    expect(levels(await FakeMetadataCluster.start({ levels: [2, 2, 1] }))).toEqual([1, 1, 1]);
+    expect(levels(await FakeMetadataCluster.start({ levels: [NEW, NEW, OLD] }))).toEqual([OLD, OLD, OLD]);
   });
 
   test('of an upgraded cluster stays until it is raised, and so does the stored format', async () => {
     const cluster = await upgradedCluster({ upgraded: [1, 2, 3], tasks: true });
     cluster.join(4);
     await cluster.time.runFor(30_000);
-    expect(levels(cluster)).toEqual([1, 1, 1, 1]);
+    expect(levels(cluster)).toEqual([OLD, OLD, OLD, OLD]);
     expectReleasedForm(cluster);
-    expect(await raise(cluster, 2, 4)).toEqual({ errorCode: ErrorCode.NONE, errorMessage: null });
-    expect(levels(cluster)).toEqual([2, 2, 2, 2]);
+    expect(await raise(cluster, NEW, 4)).toEqual({ errorCode: ErrorCode.NONE, errorMessage: null });
+    expect(levels(cluster)).toEqual([NEW, NEW, NEW, NEW]);
     const { image } = cluster.broker(1).controller;
-    expect(() => decodeMetadataState(encodeMetadataState(image), 1)).toThrow('is at feature level 2');
+    expect(() => decodeMetadataState(encodeMetadataState(image), OLD)).toThrow(`is at feature level ${NEW}`);
     const raised = cluster.network.sharedGroup(METADATA_GROUP_ID).entries.at(-1)!.payload!;
-    expect(() => decodeMetadataCommand(raised, 1)).toThrow('start a newer version');
+    expect(() => decodeMetadataCommand(raised, OLD)).toThrow('start a newer version');
   });
 
   test('is not raised while a registered broker is too old or offline, and the error names that broker', async () => {
     const cluster = await upgradedCluster({ upgraded: [1, 2] });
     const refusal = { errorCode: ErrorCode.INVALID_UPDATE_VERSION };
-    expect(await raise(cluster, 2)).toMatchObject({
+    expect(await raise(cluster, NEW)).toMatchObject({
       ...refusal,
       errorMessage: expect.stringContaining('Broker 3 supports'),
     });
     cluster.upgrade(3);
     cluster.network.setLive(brokerId(3), false);
-    const away = await raise(cluster, 2);
+    const away = await raise(cluster, NEW);
     expect(away).toMatchObject({ ...refusal, errorMessage: expect.stringContaining('Broker 3 is not connected') });
     cluster.network.setLive(brokerId(3), true);
-    expect(await raise(cluster, 2, 2, { ...OPTIONS, validateOnly: true })).toMatchObject({ errorCode: ErrorCode.NONE });
-    expect(levels(cluster)).toEqual([1, 1, 1]);
+    expect(await raise(cluster, NEW, 2, { ...OPTIONS, validateOnly: true })).toMatchObject({
+      errorCode: ErrorCode.NONE,
+    });
+    expect(levels(cluster)).toEqual([OLD, OLD, OLD]);
     expectReleasedForm(cluster);
-    expect(await raise(cluster, 2)).toMatchObject({ errorCode: ErrorCode.NONE });
-    expect(await raise(cluster, 1)).toMatchObject({
+    expect(await raise(cluster, NEW)).toMatchObject({ errorCode: ErrorCode.NONE });
+    expect(await raise(cluster, OLD)).toMatchObject({
       ...refusal,
       errorMessage: expect.stringContaining('cannot be lowered'),
     });
-    expect(levels(cluster)).toEqual([2, 2, 2]);
-  });
-
-  test('is not raised through a first-release controller, which would not validate it', async () => {
-    const cluster = await upgradedCluster({ upgraded: [2, 3] });
-    const written = cluster.network.sharedGroup(METADATA_GROUP_ID).entries.length;
-    const refusal = {
-      errorCode: ErrorCode.UNSUPPORTED_VERSION,
-      errorMessage: expect.stringContaining('The controller (broker 1)'),
-    };
-    expect(await raise(cluster, 2)).toMatchObject(refusal);
-    expect(await unregister(cluster, 3)).toMatchObject(refusal);
-    expect(cluster.network.sharedGroup(METADATA_GROUP_ID).entries).toHaveLength(written);
+    expect(levels(cluster)).toEqual([NEW, NEW, NEW]);
   });
 
   test('keeps out brokers that do not support it', async () => {
-    const { image } = (await FakeMetadataCluster.start()).broker(1).controller;
-    const peer = { brokerId: brokerId(4), storeId: 'store-4', featureLevel: 1 };
-    expect(refuseStore(image, peer, () => undefined)).toContain('needs a newer version');
-    expect(refuseStore(image, { ...peer, featureLevel: HIGHEST_FEATURE_LEVEL }, () => undefined)).toBeUndefined();
+    const { stateMachine } = (await FakeMetadataCluster.start()).broker(1);
+    const peer = { brokerId: brokerId(4), storeId: 'store-4', featureLevel: OLD };
+    expect(refuseStore(stateMachine, peer, () => undefined)).toContain('needs a newer version');
+    expect(
+      refuseStore(stateMachine, { ...peer, featureLevel: HIGHEST_FEATURE_LEVEL }, () => undefined),
+    ).toBeUndefined();
   });
 });
 
@@ -109,12 +102,12 @@ describe('Unregistering a broker', () => {
     errorMessage: expect.stringContaining(reason),
   });
 
-  test('that is gone for good lets the others raise the level, in a form that the first release reads', async () => {
+  test('that is gone for good lets the others raise the level, in a form that the latest release reads', async () => {
     const cluster = await upgradedCluster({ brokers: 3, upgraded: [1, 2, 3], tasks: true });
     cluster.join(4);
     await cluster.time.runFor(5_000);
     cluster.network.setLive(brokerId(4), false);
-    expect(await raise(cluster, 2)).toMatchObject({ errorCode: ErrorCode.INVALID_UPDATE_VERSION });
+    expect(await raise(cluster, NEW)).toMatchObject({ errorCode: ErrorCode.INVALID_UPDATE_VERSION });
     expect(await unregister(cluster, 4)).toEqual(DONE);
     expect(await unregister(cluster, 4)).toMatchObject({ errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED });
     expectReleasedForm(cluster);
@@ -123,7 +116,7 @@ describe('Unregistering a broker', () => {
     expect([...decodeMetadataState(encodeMetadataState(image)).brokers.keys()]).toEqual([1, 2, 3]);
     await cluster.time.runFor(5_000);
     expect(cluster.network.sharedGroup(METADATA_GROUP_ID).membership.learners).toEqual([]);
-    expect(await raise(cluster, 2)).toEqual(DONE);
+    expect(await raise(cluster, NEW)).toEqual(DONE);
 
     // The old data directory stays retired. An empty one joins as a new broker.
     cluster.network.setLive(brokerId(4), true);

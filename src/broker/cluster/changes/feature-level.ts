@@ -12,7 +12,6 @@ export interface FeatureLevelCommand {
   readonly level: number;
 }
 
-/** Named differently from its command, which a first-release controller would commit without validation. */
 export interface RaiseFeatureLevel {
   readonly kind: 'raiseFeatureLevel';
   readonly level: number;

@@ -5,7 +5,6 @@ import {
   type ScramCredential,
   writeCredential,
 } from '../../security/scram-credential.ts';
-import { securityLevelRefusal } from '../controller/level-refusals.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
@@ -29,7 +28,7 @@ export const foundSecurity: CommandDefinition<FoundSecurity> & ChangeDefinition<
     credentials: readList(reader, () => readCredential(reader)),
   }),
   plan({ state }, change) {
-    const isDue = state.security.secret === undefined && securityLevelRefusal(state) === undefined;
+    const isDue = state.security.secret === undefined;
     return { command: isDue ? change : undefined, finish: () => null };
   },
   apply(state, { secret, credentials: first }) {

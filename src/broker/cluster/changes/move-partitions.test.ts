@@ -97,11 +97,4 @@ describe('partition reassignment', () => {
       [3, 4, 1],
     ]);
   });
-
-  test('requires feature level 7', async () => {
-    const cluster = await start({ levels: [6, 6, 6, 6] });
-    const [outcome] = await move(cluster, [{ partition: 0, brokerIds: [4, 2, 3] }]);
-    expect(outcome).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION });
-    expect(outcome!.errorMessage).toContain('flotilla cluster raise');
-  });
 });

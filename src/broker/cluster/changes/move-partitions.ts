@@ -4,7 +4,6 @@ import { countBy } from '../../../std/count-by.ts';
 import { CLUSTER } from '../../security/rights.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
-import { movesLevelRefusal } from '../controller/level-refusals.ts';
 import type { PartitionPlacement } from '../metadata/metadata-image.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition } from './change-definition.ts';
@@ -32,7 +31,7 @@ export const movePartitions: ChangeDefinition<MovePartitions, readonly Outcome[]
   kind: 'movePartitions',
   plan(context, { moves, allowsFactorChange }) {
     const timesNamed = countBy(moves, nameOf);
-    const refusal = context.isAllowed(CLUSTER.alter) ? movesLevelRefusal(context.state) : notAllowed(CLUSTER.alter);
+    const refusal = context.isAllowed(CLUSTER.alter) ? undefined : notAllowed(CLUSTER.alter);
     const targets: Target[] = [];
     const planned = moves.map((move): Outcome | undefined => {
       if (refusal !== undefined) return refusal;

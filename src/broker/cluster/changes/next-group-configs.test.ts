@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { NO_LIMITS } from '../../../../test/fakes/no-limits.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { logIndex, term } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
+import { FLOOR_LEVEL } from '../../../std/feature-level.ts';
 import { GROUP } from '../../security/rights.ts';
 import type { ConfigChange } from '../controller/change-requests.ts';
 import { applyMetadataCommand } from '../metadata/apply-metadata-command.ts';
@@ -25,7 +25,7 @@ class Controller {
   fileValues = new Map<string, string>();
   isAllowed: PlanContext['isAllowed'] = () => true;
 
-  constructor(featureLevel: number = LEVEL.consumerGroups) {
+  constructor(featureLevel: number = FLOOR_LEVEL) {
     this.state = MetadataState.initial('cluster').with({ featureLevel });
   }
 
@@ -76,9 +76,7 @@ describe('configs of groups', () => {
     expect(controller.alter(group('b', { [HEARTBEAT]: '7000' }))).toEqual([NONE]);
   });
 
-  test('need the feature level, and the permission on the group', () => {
-    const older = new Controller(LEVEL.consumerGroups - 1);
-    expect(older.alter(group('a', { [SESSION]: '50000' }))).toEqual([ErrorCode.UNSUPPORTED_VERSION]);
+  test('need the permission on the group', () => {
     const controller = new Controller();
     controller.isAllowed = (right, name) => right === GROUP.alterConfigs && name === 'a';
     expect(controller.alter(group('a', { [SESSION]: '50000' }), group('b', { [SESSION]: '50000' }))).toEqual([
@@ -114,9 +112,8 @@ describe('configs of groups', () => {
 test.each([
   ['group.consumer.assignment.interval.ms', '15000', '15001'],
   ['compression.gzip.level', '9', '0'],
-])('%s can be set for all brokers from the feature level on', (name, valid, invalid) => {
+])('%s can be set for all brokers', (name, valid, invalid) => {
   const set = (value: string): ConfigChange => ({ ...group('', { [name]: value }), resource: 'broker' });
-  expect(new Controller(LEVEL.consumerGroups - 1).alter(set(valid))).toEqual([INVALID_CONFIG]);
   expect(new Controller().alter(set(invalid))).toEqual([INVALID_CONFIG]);
   expect(new Controller().alter(set(valid))).toEqual([NONE]);
 });

@@ -5,7 +5,6 @@ import { GROUP_CONFIGS, type GroupTimeProperties } from '../../config/group-conf
 import { groupConfigFlaw } from '../../config/group-config-rules.ts';
 import { type Outcome, refuse } from '../controller/change-outcomes.ts';
 import type { ConfigChange } from '../controller/change-requests.ts';
-import { groupConfigsLevelRefusal } from '../controller/level-refusals.ts';
 import { CONFIGURED_GROUPS } from '../metadata/metadata-limits.ts';
 import type { PlanContext } from './plan.ts';
 
@@ -20,8 +19,6 @@ export function nextGroupConfigs(
   { resourceName: groupId, operations }: ConfigChange,
   added: number,
 ): { readonly configs: ReadonlyMap<string, string>; readonly isAdded: boolean } | Outcome {
-  const tooNew = groupConfigsLevelRefusal(state);
-  if (tooNew !== undefined) return tooNew;
   if (groupId === '') return refuse(ErrorCode.INVALID_REQUEST, 'The group id must not be empty');
   if (Buffer.byteLength(groupId) > GROUP_ID_BYTES_MAX) {
     return refuse(

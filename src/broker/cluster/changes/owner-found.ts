@@ -1,8 +1,8 @@
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { OK } from '../controller/change-outcomes.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
 import { type BackupOwner, readOwner, writeOwner } from '../metadata/ownership-state.ts';
+import { hasAt } from '../migrations/earlier-levels.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
@@ -29,5 +29,5 @@ export const ownerFound: CommandDefinition<OwnerFound> & ChangeDefinition<OwnerF
 };
 
 function isNews({ featureLevel, ownership }: MetadataState, { owner }: OwnerFound): boolean {
-  return featureLevel >= LEVEL.takeOver && owner.number > (ownership.owner?.number ?? 0);
+  return hasAt(featureLevel, 'takeOver') && owner.number > (ownership.owner?.number ?? 0);
 }

@@ -1,6 +1,5 @@
 import type { StoreClaim } from '../../../raft/identity/store-claim.ts';
 import { type BrokerId, type ReplicaId, replicaId } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import {
   type BrokerEndpoints,
   readBrokerHost,
@@ -50,8 +49,7 @@ export const registerBroker: CommandDefinition<RegisterBroker> &
       metadataReplicaId,
     };
   },
-  plan({ state, membership: { voters, votersOutgoing, learners } }, change) {
-    const broker = state.featureLevel < LEVEL.hosts ? { ...change.broker, brokerHost: undefined } : change.broker;
+  plan({ membership: { voters, votersOutgoing, learners } }, { broker }) {
     const member = [...voters, ...votersOutgoing, ...learners].find(
       (candidate) => candidate.brokerId === broker.brokerId && candidate.storeId === broker.storeId,
     );

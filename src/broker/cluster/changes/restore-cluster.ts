@@ -1,5 +1,4 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { itemOutcomes, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
@@ -7,6 +6,7 @@ import { decodeMetadataState, encodeMetadataState } from '../metadata/metadata-s
 import { withRetentionPaused } from '../metadata/paused-retention.ts';
 import { type BackupOrigin, readOrigin, writeOrigin } from '../metadata/restored-from.ts';
 import { restoredState, topicsToRestore } from '../metadata/restored-state.ts';
+import { hasAt } from '../migrations/earlier-levels.ts';
 import { hostsOf } from '../placement/hosts.ts';
 import { loadOf, placePartitions } from '../placement/placement.ts';
 import { type Applied, DONE, type ItemOutcome } from './applied.ts';
@@ -76,20 +76,15 @@ export const restoreCluster: CommandDefinition<RestoreCluster> &
   apply(state, { origin, metadata, partitions }) {
     const refused = (outcome: ItemOutcome): Applied => ({ state, result: { kind: 'items', outcomes: [outcome] } });
     const captured = decodeMetadataState(metadata);
-    if (restoreRefusal(state, captured) !== undefined) return refused('conflict');
+    if (!hasAt(state.featureLevel, 'restore') || restoreRefusal(state, captured) !== undefined)
+      return refused('conflict');
     const next = restoredState(state, captured, origin, partitions);
     return next === undefined ? refused('unknownBroker') : { state: withRetentionPaused(next), result: DONE };
   },
 };
 
-function restoreRefusal(
-  { featureLevel, restored, topics, schemas }: MetadataState,
-  captured: MetadataState,
-): Outcome | undefined {
+function restoreRefusal({ restored, topics, schemas }: MetadataState, captured: MetadataState): Outcome | undefined {
   const no = (message: string): Outcome => refuse(ErrorCode.INVALID_REQUEST, message);
-  if (featureLevel < LEVEL.restore) {
-    return no(needsLevel('Restoring', LEVEL.restore, featureLevel));
-  }
   if (restored !== undefined) {
     return no(`This cluster was already restored from point ${restored.point} of cluster ${restored.clusterId}`);
   }

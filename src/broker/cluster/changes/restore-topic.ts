@@ -1,8 +1,6 @@
-import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
-import { itemOutcomes, OK, refuse, toOutcome } from '../controller/change-outcomes.ts';
+import { itemOutcomes, OK, toOutcome } from '../controller/change-outcomes.ts';
 import { withRetentionPaused } from '../metadata/paused-retention.ts';
 import { readTopicSource, type TopicSource, writeTopicSource } from '../metadata/restored-topic.ts';
 import { loadOf } from '../placement/placement.ts';
@@ -45,11 +43,6 @@ export const restoreTopic: CommandDefinition<RestoreTopic> &
     const done = (outcome: Outcome) => ({ command: undefined, finish: () => outcome });
     const { state, isRepeat } = context;
     if (isRepeat && state.restoredTopics.has(topic.topicId)) return done(OK);
-    if (state.featureLevel < LEVEL.topicRestore) {
-      return done(
-        refuse(ErrorCode.INVALID_REQUEST, needsLevel('Restoring a topic', LEVEL.topicRestore, state.featureLevel)),
-      );
-    }
     const placed =
       topicNameRefusal(context, topic.name, false, new CollisionCheck(state)) ??
       restoredFactorRefusal(context, source.name, topic.replicationFactor) ??

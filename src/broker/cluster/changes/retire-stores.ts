@@ -1,9 +1,9 @@
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { OK } from '../controller/change-outcomes.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import { withRetentionPaused } from '../metadata/paused-retention.ts';
 import { PRODUCER_IDS_SKIPPED } from '../metadata/producer-ids-skipped.ts';
+import { hasAt, RECOVERY_LEVEL } from '../migrations/earlier-levels.ts';
 import { SCHEMA_IDS_SKIPPED } from '../schemas/schema-state.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
@@ -13,8 +13,7 @@ export const IDS_SKIPPED = 1_000_000;
 
 /**
  * Retires data directories that an operator declared lost. Their brokers stay registered, so that they can return with
- * empty directories. The command raises the feature level itself, because the normal way needs every registered broker.
- * The caller has checked that the survivors support the level.
+ * empty directories.
  */
 export interface RetireStores {
   readonly kind: 'retireStores';
@@ -38,7 +37,7 @@ export const retireStores: CommandDefinition<RetireStores> & ChangeDefinition<Re
     const { schemas } = state;
     return {
       state: (skipsIds ? withRetentionPaused(state) : state).with({
-        featureLevel: Math.max(state.featureLevel, LEVEL.recovery),
+        featureLevel: Math.max(state.featureLevel, RECOVERY_LEVEL),
         retiredStores: new Set([...state.retiredStores, ...storeIds]),
         deletionMarkers: state.deletionMarkers.withChanges(
           [],
@@ -48,7 +47,7 @@ export const retireStores: CommandDefinition<RetireStores> & ChangeDefinition<Re
         nextReplicaId: state.nextReplicaId + skip * IDS_SKIPPED,
         nextProducerId: state.nextProducerId + skip * PRODUCER_IDS_SKIPPED,
         schemas:
-          skipsIds && state.featureLevel >= LEVEL.schemas
+          skipsIds && hasAt(state.featureLevel, 'schemas')
             ? schemas.withNextId(schemas.nextId + SCHEMA_IDS_SKIPPED)
             : schemas,
       }),

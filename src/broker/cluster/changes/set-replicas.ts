@@ -1,8 +1,8 @@
 import { type BrokerId, replicaId } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { Outcome } from '../controller/change-outcomes.ts';
 import { readList, writeList } from '../metadata/list-codec.ts';
 import type { ReplicaPlacement } from '../metadata/metadata-image.ts';
+import { hasAt } from '../migrations/earlier-levels.ts';
 import { hostsOf } from '../placement/hosts.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
@@ -63,7 +63,7 @@ export const setReplicas: CommandDefinition<SetReplicas> & ChangeDefinition<SetR
         replicas,
         removing,
         version: version + 1,
-        movedFrom: next.featureLevel < LEVEL.reassignment ? undefined : movedFrom,
+        movedFrom: hasAt(next.featureLevel, 'reassignment') ? movedFrom : undefined,
       };
       next = next
         .withTopic({ ...topic, partitions: topic.partitions.with(partition, changed) })

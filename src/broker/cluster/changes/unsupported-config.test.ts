@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL, LEVEL } from '../../../std/feature-level.ts';
 import type { MetadataState } from '../metadata/metadata-state.ts';
 import { unsupportedConfig } from './unsupported-config.ts';
 
@@ -13,7 +14,7 @@ const map = (configs: Record<string, string>) => new Map(Object.entries(configs)
 
 /** The error for changing a topic's configs from `before` to `after`, or ''. */
 function refusal(after: Record<string, string>, before?: Record<string, string>, given: Given = {}): string {
-  const { featureLevel = 5, hasBucket = true, file = {}, topic = 'orders' } = given;
+  const { featureLevel = HIGHEST_FEATURE_LEVEL, hasBucket = true, file = {}, topic = 'orders' } = given;
   const topics = new Map([['clicks', { name: 'clicks', configs: map({ 'iceberg.enable': 'true' }) }]]);
   const context = {
     state: { featureLevel, brokerConfigs: new Map(), topics } as unknown as MetadataState,
@@ -28,10 +29,9 @@ function refusal(after: Record<string, string>, before?: Record<string, string>,
 const TIERED = { 'remote.storage.enable': 'true' };
 
 describe('a tiered topic', () => {
-  test('needs a bucket and the feature level, and must not be internal', () => {
+  test('needs a bucket, and must not be internal', () => {
     expect(refusal(TIERED)).toBe('');
     expect(refusal(TIERED, {}, { hasBucket: false })).toContain('set remote.storage.url in the properties of all');
-    expect(refusal(TIERED, {}, { featureLevel: 4 })).toContain('remote.storage.enable needs feature level 5');
     expect(refusal(TIERED, undefined, { topic: '__consumer_offsets' })).toContain('not supported for internal topics');
     // Other configs can still be changed without a bucket.
     expect(refusal({ ...TIERED, 'segment.ms': '9' }, TIERED, { hasBucket: false })).toBe('');
@@ -67,24 +67,14 @@ describe('a tiered topic', () => {
   });
 });
 
-test.each([
-  ['cleanup.policy', ''],
-  ['retention.bytes', '-2'],
-  ['compression.type', 'lz4'],
-  ['preallocate', 'true'],
-  ['segment.jitter.ms', '0'],
-])('%s=%s, which older brokers do not know, waits for feature level 10', (name, value) => {
-  expect(refusal({ [name]: value }, {}, { featureLevel: 9 })).toContain(`${name} needs feature level 10`);
-  expect(refusal({ [name]: value }, {}, { featureLevel: 10 })).toBe('');
-});
-
-test('configs that every version supports need no feature level', () => {
-  const configs = { 'compression.type': 'producer', preallocate: 'false', 'flush.ms': '5', 'retention.bytes': '-1' };
-  expect(refusal(configs, {}, { featureLevel: 1 })).toBe('');
+test('a value that the latest release does not know waits for its feature level', () => {
+  const configs = { 'delayed.delivery.enable': 'auto' };
+  expect(refusal(configs, {}, { featureLevel: FLOOR_LEVEL })).toContain(`needs feature level ${LEVEL.keptJobs}`);
+  expect(refusal(configs)).toBe('');
 });
 
 test('a topic that the brokers compact by default is tiered only with a policy of its own', () => {
-  const given = { featureLevel: 10, file: { 'log.cleanup.policy': 'compact' } };
+  const given = { file: { 'log.cleanup.policy': 'compact' } };
   expect(refusal(TIERED, undefined, given)).toContain('unsupported for the compacted topics');
   expect(refusal({ ...TIERED, 'cleanup.policy': 'delete' }, undefined, given)).toBe('');
   expect(refusal({ ...TIERED, 'segment.ms': '9' }, TIERED, given)).toBe('');
@@ -94,31 +84,21 @@ describe('an exported topic', () => {
   const JSON_TABLE = { 'iceberg.enable': 'true', 'iceberg.mode': 'json' };
 
   test.each([
-    ['iceberg.table', 'shop.clicks'],
-    ['iceberg.columns', 'price decimal(9,2)'],
-    ['iceberg.partition.spec', 'day(at)'],
-  ])('takes %s=%s from feature level 11', (name, value) => {
-    expect(refusal({ ...JSON_TABLE, [name]: value }, {}, { featureLevel: 10 })).toContain('needs feature level 11');
-    expect(refusal({ ...JSON_TABLE, [name]: value }, {}, { featureLevel: 11 })).toBe('');
-  });
-
-  test.each([
     [{ 'iceberg.mode': 'raw', 'iceberg.columns': 'a long' }, 'set iceberg.mode=json'],
     [{ 'iceberg.columns': 'at date', 'iceberg.partition.spec': 'hour(at)' }, 'whose type is date'],
     [{ 'iceberg.table': 'clicks' }, 'Topic clicks is exported to kafka.clicks'],
     [{ 'iceberg.table': 'kafka.clicks.v2' }, 'cannot use kafka.clicks.v2'],
   ])('cannot have %o', (configs, message) => {
-    expect(refusal({ ...JSON_TABLE, ...configs }, JSON_TABLE, { featureLevel: 11 })).toContain(message);
+    expect(refusal({ ...JSON_TABLE, ...configs }, JSON_TABLE)).toContain(message);
   });
 });
 
 describe('a topic with delayed delivery', () => {
   const DELAYED = { 'delayed.delivery.enable': 'true' };
-  const given = { featureLevel: 16 };
+  const given = { featureLevel: FLOOR_LEVEL };
 
-  test('needs the feature level, and keeps the config for good', () => {
+  test('keeps the config for good', () => {
     expect(refusal(DELAYED, {}, given)).toBe('');
-    expect(refusal(DELAYED, {}, { featureLevel: 15 })).toContain('needs feature level 16');
     expect(refusal({}, DELAYED, given)).toContain('must stay true');
     expect(refusal({ 'delayed.delivery.enable': 'false' }, DELAYED, given)).toContain('must stay true');
   });

@@ -1,6 +1,5 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { isInternalTopic } from '../../../kafka-protocol/internal-topics.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { tablePath } from '../../../std/table-settings.ts';
 import { BROKER_PROPERTIES } from '../../config/broker-properties.ts';
 import { levelRefusal } from '../../config/config-effects.ts';
@@ -106,10 +105,6 @@ function unservedCompaction(
     wasTiered ? configs : new Map([...configs, ['remote.storage.enable', 'false']]),
   );
   if (cleanupPolicy === 'delete' || (isInternalTopic(topic.name) && !configs.has('cleanup.policy'))) return undefined;
-  const { state } = context;
-  if (state.featureLevel < LEVEL.compaction) {
-    return needsLevel('Config cleanup.policy=compact', LEVEL.compaction, state.featureLevel);
-  }
   if (!remoteStorage.isEnabled && !wasTiered) return undefined;
   return 'Remote log storage is unsupported for the compacted topics: a topic has either remote.storage.enable=true or cleanup.policy=compact';
 }

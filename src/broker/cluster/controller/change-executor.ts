@@ -23,6 +23,7 @@ import { encodeMetadataCommand, type MetadataCommand } from '../metadata/metadat
 import type { MetadataState } from '../metadata/metadata-state.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
 import type { MetadataAmounts } from '../metadata/metadata-usage.ts';
+import { floorObstacle } from '../migrations/floor-obstacle.ts';
 import type { PlacementBroker } from '../placement/placement.ts';
 import {
   CHANGES_QUEUED_MAX,
@@ -63,14 +64,13 @@ export type JudgeStore = (store: {
 }) => StoreClaim | undefined;
 
 export interface ChangeExecutorOptions {
-  readonly raft: Pick<RaftGroups, 'get'>;
+  readonly brokerId: BrokerId;
+  readonly raft: Pick<RaftGroups, 'get' | 'featureLevelOf'>;
   readonly stateMachine: MetadataStateMachine;
   readonly clock: Clock;
   readonly random: Random;
   readonly defaults: ClusterDefaults;
   liveBrokers(): readonly PlacementBroker[];
-  /** See {@link PlanContext}. */
-  highestLevelOf(broker: BrokerId): number | undefined;
   readonly authorizer: Authorizer;
   readonly quotas?: ClientQuotas | undefined;
   /** Checks whether a data directory may register. See store-claims.ts. */
@@ -125,11 +125,14 @@ export class ChangeExecutor {
         return { kind: 'refused', reason: `Broker ${broker.brokerId} is registered with another data directory` };
       }
     }
+    const obstacle = floorObstacle(stateMachine, raft, this.#options.brokerId);
+    if (obstacle !== undefined) return { kind: 'refused', reason: obstacle };
     let context = this.#contextOf(group, request);
-    const firstLevel = foundingLevel(context);
-    if (firstLevel !== undefined) {
-      const founded = await proposed(group, encodeMetadataCommand({ kind: 'featureLevel', level: firstLevel }));
-      if (founded.kind !== 'applied') return { kind: 'refused', reason: 'The new cluster has no feature level yet' };
+    const level = foundingLevel(context) ?? (stateMachine.isBelowFloor ? stateMachine.floorLevel : undefined);
+    if (level !== undefined) {
+      const raised = await proposed(group, encodeMetadataCommand({ kind: 'featureLevel', level }));
+      if (raised.kind !== 'applied')
+        return { kind: 'refused', reason: `The cluster has not reached feature level ${level} yet` };
       context = this.#contextOf(group, request);
     }
     // The handshake rejects such a broker, unless it connected before the cluster reached its level.
@@ -193,7 +196,7 @@ export class ChangeExecutor {
       liveBrokers: this.#options.liveBrokers(),
       membership: group.membership,
       random,
-      highestLevelOf: (broker) => this.#options.highestLevelOf(broker),
+      highestLevelOf: (broker) => this.#options.raft.featureLevelOf(broker),
       defaults,
       allowsTopicDeletion: defaults.allowsTopicDeletion,
       limits: defaults.limits,

@@ -97,6 +97,7 @@ export class ClusterController implements Cluster {
     this.routes = new BrokerRoutes(options);
     this.leaderHistory = new LeaderHistory({ cluster: this, raft, clock });
     const executor = new ChangeExecutor({
+      brokerId,
       raft,
       stateMachine,
       clock,
@@ -107,7 +108,6 @@ export class ClusterController implements Cluster {
       quotas: options.quotas,
       liveBrokers: () =>
         this.liveBrokers().map((id) => ({ brokerId: id, rack: stateMachine.image.brokers.get(id)?.rack ?? null })),
-      highestLevelOf: (broker) => raft.featureLevelOf(broker),
     });
     this.limits = executor.limits;
     this.changes = new ChangeClient({
@@ -150,8 +150,9 @@ export class ClusterController implements Cluster {
   /** One attempt to reach {@link hasCaughtUp}. */
   async catchUp(): Promise<void> {
     // A new broker starts listening before it is registered, and clients fail on a broker list without it.
-    const isRegistered = await this.#waiters.until(() => this.image.brokers.has(this.brokerId), CATCH_UP_ATTEMPT_MS);
-    if (!isRegistered || !(await this.refresh(CATCH_UP_ATTEMPT_MS))) return;
+    const mayServe = (): boolean => this.image.brokers.has(this.brokerId) && !this.#options.stateMachine.isBelowFloor;
+    if (!(await this.#waiters.until(mayServe, CATCH_UP_ATTEMPT_MS)) || !(await this.refresh(CATCH_UP_ATTEMPT_MS)))
+      return;
     await this.#awaitLeaders(() => true, LEADER_WAIT_MS.link);
     await this.awaitElections(LEADER_WAIT_MS.election);
     // Partitions that were added while this broker was offline are not being created, and must not be hidden.
@@ -196,7 +197,7 @@ export class ClusterController implements Cluster {
     if (registration === undefined) return undefined;
     const { rack } = registration;
     const addresses = this.routes.clientAddressesOf(broker);
-    // A first-release broker announces no addresses, and has one listener.
+    // A broker that has not connected since this one started has announced no addresses.
     const address = addresses === undefined ? registration : addresses.find(({ name }) => name === listener);
     return address === undefined ? undefined : { host: address.host, port: address.port, rack };
   }
@@ -367,13 +368,6 @@ export class ClusterController implements Cluster {
     { timeoutMs, asker }: ChangeOptions,
   ): Promise<Outcome> {
     const endMs = this.#endMs(timeoutMs);
-    const leader = this.controllerId;
-    if (leader !== undefined && this.#options.raft.featureLevelOf(leader) === 1) {
-      return refuse(
-        ErrorCode.UNSUPPORTED_VERSION,
-        `The controller (broker ${leader}) runs a version that does not support this request. Start it with a newer version`,
-      );
-    }
     const executed = await this.changes.execute<typeof change.kind>(change, this.#leftMs(endMs), { asker });
     if (executed.kind === 'timedOut') return timedOutOutcome(executed);
     const [outcome] = await this.#effectiveEverywhere([executed.result], executed.index, [], endMs);

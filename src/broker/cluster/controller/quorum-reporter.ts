@@ -3,14 +3,12 @@ import type { Member } from '../../../raft/core/types.ts';
 import type { FollowerState, RaftGroups } from '../../../raft/raft-group.ts';
 import { type BrokerId, METADATA_GROUP_ID, type ReplicaId } from '../../../std/brands.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { definePeerService, emptyJson, json } from '../../calls/peer-service.ts';
 import type { Cluster } from '../cluster.ts';
 
 export const QUORUM = definePeerService({
   name: 'metadata.quorum',
-  since: LEVEL.consumerGroups,
   request: emptyJson,
   response: json<{ report: QuorumReport | undefined }>(),
 });
@@ -37,7 +35,7 @@ export interface QuorumReport {
 
 export interface QuorumReporterOptions {
   readonly cluster: Pick<Cluster, 'brokerId' | 'controllerId' | 'image' | 'onImageChanged'>;
-  readonly raft: Pick<RaftGroups, 'get' | 'followersOf' | 'featureLevelOf' | 'request' | 'serve'>;
+  readonly raft: Pick<RaftGroups, 'get' | 'followersOf' | 'request' | 'serve'>;
   readonly clock: Clock;
   readonly timers: Timers;
 }
@@ -62,14 +60,13 @@ export class QuorumReporter {
     });
   }
 
-  /** Waits through an election. `tooOld` means that the controller runs a release that cannot report. */
-  async report(timeoutMs: number, isAbandoned: () => boolean): Promise<QuorumReport | 'noController' | 'tooOld'> {
+  /** Waits through an election. */
+  async report(timeoutMs: number, isAbandoned: () => boolean): Promise<QuorumReport | 'noController'> {
     const { cluster, raft, clock, timers } = this.#options;
     const endMs = clock.monotonicMs() + timeoutMs;
     while (clock.monotonicMs() < endMs && !isAbandoned()) {
       const controller = cluster.controllerId;
       if (controller !== undefined) {
-        if (QUORUM.isUnknownTo(raft, controller)) return 'tooOld';
         const response = await QUORUM.call(raft, controller, {}, ATTEMPT_MS).catch(() => undefined);
         if (response?.report !== undefined) return response.report;
       }

@@ -8,7 +8,6 @@ import type { BootstrapUser } from '../../security/sasl/bootstrap-users.ts';
 import { createCredential } from '../../security/sasl/create-credential.ts';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
 import type { ChangeClient } from './change-client.ts';
-import { securityLevelRefusal } from './level-refusals.ts';
 
 const INTERVAL_MS = 1_000;
 const TIMEOUT_MS = 10_000;
@@ -30,10 +29,8 @@ export interface SecurityFounderOptions {
 
 export function securityBootstrapTask(options: SecurityFounderOptions): BackgroundTask {
   const { raft, stateMachine, changes, clock, timers, random, firstUsers, fail } = options;
-  const isDue = (): boolean => {
-    const { image } = stateMachine;
-    return firstUsers !== undefined && image.security.secret === undefined && securityLevelRefusal(image) === undefined;
-  };
+  const isDue = (): boolean =>
+    firstUsers !== undefined && !stateMachine.isBelowFloor && stateMachine.image.security.secret === undefined;
   let controllerSeenMs: number | undefined;
   const isOwnTurn = (): boolean => {
     const group = raft.get(METADATA_GROUP_ID);

@@ -11,7 +11,6 @@ import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { BackgroundTask } from '../../../std/background-task.ts';
 import { METADATA_GROUP_ID, type ReplicaId } from '../../../std/brands.ts';
 import type { Timers } from '../../../std/environment.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { Log } from '../../../std/log.ts';
 import { eraOf } from '../../../std/term-era.ts';
 import { definePeerService, emptyJson, json } from '../../calls/peer-service.ts';
@@ -32,10 +31,9 @@ export class StoreReplacedError extends DirectoryError {
 
 interface LeaderView {
   readonly membership: Membership | null;
-  /** The registered brokers. Omitted by a controller that is not ready or runs an older version. */
+  /** The registered brokers. Omitted by a controller that is not ready. */
   readonly brokers?: readonly number[] | undefined;
-  /** Omitted below the feature level that stores hosts. */
-  readonly hosts?: readonly KnownBroker[] | undefined;
+  readonly hosts: readonly KnownBroker[];
 }
 
 export const MEMBERSHIP = definePeerService({
@@ -62,7 +60,6 @@ export class BrokerRegistrar {
   readonly #options: BrokerRegistrarOptions;
   #obstacle: string | undefined;
   #failure: string | undefined;
-  #hasWarned = false;
 
   constructor(options: BrokerRegistrarOptions) {
     this.#options = options;
@@ -78,8 +75,7 @@ export class BrokerRegistrar {
       const membership = group?.role === 'leader' ? group.membership : null;
       const { image } = options.stateMachine;
       const brokers = group?.isReady ? [...image.brokers.keys()] : undefined;
-      const hosts = image.featureLevel < LEVEL.hosts ? undefined : [...image.brokers.values()];
-      return { membership, brokers, hosts };
+      return { membership, brokers, hosts: [...image.brokers.values()] };
     });
   }
 
@@ -87,8 +83,7 @@ export class BrokerRegistrar {
   get isRegistered(): boolean {
     const { broker, stateMachine } = this.#options;
     const known = stateMachine.image.brokers.get(broker.brokerId);
-    if (known === undefined || !sameEndpoints(known, broker)) return false;
-    return stateMachine.image.featureLevel < LEVEL.hosts || known.brokerHost === broker.brokerHost;
+    return known !== undefined && sameEndpoints(known, broker) && known.brokerHost === broker.brokerHost;
   }
 
   /** Tells the operator why this broker does not register, if it waits on purpose. */
@@ -100,10 +95,7 @@ export class BrokerRegistrar {
     const { broker, replaces, raft, stateMachine, changes } = this.#options;
     if (stateMachine.image.retiredStores.has(broker.storeId)) throw this.#replaced();
     const hasReplica = raft.get(METADATA_GROUP_ID) !== undefined;
-    if (hasReplica && this.isRegistered) {
-      this.#warnOfIgnoredHost();
-      return this.#checkStillKnown();
-    }
+    if (hasReplica && this.isRegistered) return this.#checkStillKnown();
     if (!hasReplica && typeof broker.brokerHost === 'string' && !(await this.#mayJoinWithHost())) return;
     const change = { kind: 'registerBroker', broker, ...(replaces === undefined ? {} : { replaces }) } as const;
     const executed = await changes.execute<'registerBroker'>(change, TIMEOUT_MS);
@@ -125,21 +117,10 @@ export class BrokerRegistrar {
     this.#failure = reason;
   }
 
-  #warnOfIgnoredHost(): void {
-    const { broker, stateMachine, log } = this.#options;
-    const { featureLevel } = stateMachine.image;
-    if (this.#hasWarned || typeof broker.brokerHost !== 'string' || featureLevel >= LEVEL.hosts) return;
-    this.#hasWarned = true;
-    log.warn({}, needsLevel('broker.host has no effect yet: it', LEVEL.hosts, featureLevel));
-  }
-
-  /** Decided here, because a controller of an older version would register the broker without its host. */
   async #mayJoinWithHost(): Promise<boolean> {
     const { broker, log } = this.#options;
-    const { membership = null, brokers, hosts } = (await this.#askLeader()) ?? {};
-    // A new cluster has no feature level before its first registration.
-    if (membership === null || brokers?.length === 0) return false;
-    if (hosts !== undefined && brokers === undefined) return false;
+    const { membership = null, brokers = [], hosts = [] } = (await this.#askLeader()) ?? {};
+    if (membership === null || brokers.length === 0) return false;
     const isKnown = allMembers(membership).some(({ brokerId }) => brokerId === broker.brokerId);
     const obstacle = isKnown ? undefined : hostObstacle(broker, hosts);
     if (obstacle !== undefined && obstacle !== this.#obstacle) log.warn({}, obstacle);
@@ -206,13 +187,10 @@ type KnownBroker = Pick<BrokerEndpoints, 'brokerId' | 'raftHost' | 'brokerHost'>
 
 /**
  * Why a new broker with broker.host must not register yet: the cluster could take it and another broker of its host for
- * two hosts. `known` is undefined below the feature level that stores hosts.
+ * two hosts.
  */
-export function hostObstacle(broker: KnownBroker, known: readonly KnownBroker[] | undefined): string | undefined {
+export function hostObstacle(broker: KnownBroker, known: readonly KnownBroker[]): string | undefined {
   const waits = `Broker ${broker.brokerId} waits to join with broker.host=${broker.brokerHost}`;
-  if (known === undefined) {
-    return `${waits}, because the cluster keeps replicas on separate hosts only from feature level ${LEVEL.hosts}. Upgrade all brokers, then run: flotilla cluster raise`;
-  }
   const isSibling = ({ brokerId, raftHost }: KnownBroker): boolean =>
     raftHost === broker.raftHost && (broker.brokerId - brokerId) % ID_STEP === 0;
   const silent = known.find((each) => each.brokerHost === undefined || (each.brokerHost === null && isSibling(each)));

@@ -59,7 +59,7 @@ export class Departures {
     raft.onBrokerLivenessChanged((broker) => this.#heardAtMs.delete(broker));
   }
 
-  /** A peer that misses this, or runs an earlier release, lists this broker until its link is gone. */
+  /** A peer that misses this lists this broker until its link is gone. */
   async announce(peers: readonly BrokerId[]): Promise<void> {
     const { raft, brokerId, timers } = this.#options;
     const calls = peers.map((peer) => this.#service.call(raft, peer, { brokerId }, ANNOUNCE_TIMEOUT_MS));

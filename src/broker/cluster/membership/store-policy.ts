@@ -1,6 +1,6 @@
 /** Decides which peers the transport's handshake accepts. */
 import type { BrokerId } from '../../../std/brands.ts';
-import type { MetadataState } from '../metadata/metadata-state.ts';
+import type { MetadataStateMachine } from '../metadata/metadata-state-machine.ts';
 
 /**
  * Returns the reason to reject a peer of this cluster, if any. `liveStoreOf` gives a connected broker's directory id. A
@@ -8,7 +8,7 @@ import type { MetadataState } from '../metadata/metadata-state.ts';
  * act for the lost ones.
  */
 export function refuseStore(
-  image: Pick<MetadataState, 'retiredStores' | 'featureLevel'>,
+  { image, floorLevel }: Pick<MetadataStateMachine, 'image' | 'floorLevel'>,
   peer: { readonly brokerId: BrokerId; readonly storeId: string; readonly featureLevel: number },
   liveStoreOf: (broker: BrokerId) => string | undefined,
 ): string | undefined {
@@ -17,6 +17,9 @@ export function refuseStore(
   }
   if (peer.featureLevel < image.featureLevel) {
     return `broker ${peer.brokerId} supports feature levels up to ${peer.featureLevel}, but the cluster is at ${image.featureLevel}: it needs a newer version`;
+  }
+  if (peer.featureLevel < floorLevel) {
+    return `broker ${peer.brokerId} supports feature levels up to ${peer.featureLevel}, but this version needs ${floorLevel}: stop all brokers, and start them with this version`;
   }
   const live = liveStoreOf(peer.brokerId);
   if (live === undefined || live === peer.storeId) return undefined;

@@ -8,7 +8,7 @@
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../../std/assert.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
 import type { CommandDefinition } from '../changes/change-definition.ts';
 import { CHANGES } from '../changes/changes.ts';
 import { assertKnownLevel } from './metadata-state.ts';
@@ -27,7 +27,7 @@ export function commandDefinition(kind: MetadataCommand['kind']): CommandDefinit
 }
 
 /** The cluster's `featureLevel` makes an older broker stop rather than misread. A raise carries its new level. */
-export function encodeMetadataCommand(command: MetadataCommand, featureLevel = 1): Uint8Array[] {
+export function encodeMetadataCommand(command: MetadataCommand, featureLevel = FLOOR_LEVEL): Uint8Array[] {
   const writer = new ByteWriter();
   const definition = commandDefinition(command.kind);
   writer.int8(command.kind === 'featureLevel' ? command.level : featureLevel);

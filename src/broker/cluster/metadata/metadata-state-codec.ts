@@ -8,8 +8,9 @@ import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../../std/assert.ts';
 import { type BrokerId, groupId, type ReplicaId, replicaId } from '../../../std/brands.ts';
 import { crc32c } from '../../../std/crc32c.ts';
-import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../../std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
 import { readBrokerIds, writeBrokerIds } from '../changes/partition-brokers.ts';
+import { hasAt } from '../migrations/earlier-levels.ts';
 import { SchemaState } from '../schemas/schema-state.ts';
 import { readBrokerHost, readEndpoints, writeBrokerHost, writeEndpoints } from './broker-endpoints.ts';
 import { readConfigs, writeConfigs } from './config-entries.ts';
@@ -41,7 +42,7 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
   writeList(writer, byNumber(state.registrations), ([, broker]) => {
     writeEndpoints(writer, broker);
     writer.int64(broker.metadataReplicaId);
-    if (state.featureLevel < LEVEL.hosts) return;
+    if (!hasAt(state.featureLevel, 'hosts')) return;
     writer.bool(broker.brokerHost !== undefined);
     if (broker.brokerHost !== undefined) writeBrokerHost(writer, broker.brokerHost);
   });
@@ -54,34 +55,34 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
     writer.uuid(topic.topicId);
     writer.bool(topic.isInternal);
     writeConfigs(writer, [...topic.configs]);
-    if (state.featureLevel >= LEVEL.futureTimestamps) writer.int8(flagsOf(topic));
+    if (hasAt(state.featureLevel, 'topicFlags')) writer.int8(flagsOf(topic));
     writeList(writer, topic.partitions, (partition) => {
       writer.int64(partition.groupId);
       writer.uvarint(partition.version);
       writeList(writer, partition.replicas, (replica) => writeReplica(writer, replica));
       writeList(writer, partition.removing, (replica) => writeReplica(writer, replica));
-      if (state.featureLevel >= LEVEL.reassignment) writeBrokerIds(writer, partition.movedFrom ?? []);
+      if (hasAt(state.featureLevel, 'reassignment')) writeBrokerIds(writer, partition.movedFrom ?? []);
     });
   });
-  if (state.featureLevel >= LEVEL.restore) {
+  if (hasAt(state.featureLevel, 'restore')) {
     writer.bool(state.restored !== undefined);
     if (state.restored !== undefined) writeRestoredFrom(writer, state.restored);
   }
-  if (state.featureLevel >= LEVEL.topicRestore) {
+  if (hasAt(state.featureLevel, 'topicRestore')) {
     writeList(writer, byText(state.restoredTopics), ([topicId, topic]) => {
       writer.uuid(topicId);
       writeRestoredTopic(writer, topic);
     });
   }
-  if (state.featureLevel >= LEVEL.security) writeSecurity(writer, state.security);
-  if (state.featureLevel >= LEVEL.takeOver) writeOwnership(writer, state.ownership);
-  if (state.featureLevel >= LEVEL.reassignment)
+  if (hasAt(state.featureLevel, 'security')) writeSecurity(writer, state.security);
+  if (hasAt(state.featureLevel, 'takeOver')) writeOwnership(writer, state.ownership);
+  if (hasAt(state.featureLevel, 'reassignment'))
     writeBrokerIds(
       writer,
       [...state.drained].sort((a, b) => a - b),
     );
-  if (state.featureLevel >= LEVEL.consumerGroups) writeNamedConfigs(writer, state.groupConfigs);
-  if (state.featureLevel >= LEVEL.schemas) {
+  if (hasAt(state.featureLevel, 'groupConfigs')) writeNamedConfigs(writer, state.groupConfigs);
+  if (hasAt(state.featureLevel, 'schemas')) {
     writer.int32(state.schemas.encode().length);
     writer.raw(state.schemas.encode());
   }
@@ -115,7 +116,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
   const clusterTimeMs = reader.bool() ? reader.int64() : undefined;
   const registrations = readList(reader, (): [BrokerId, BrokerRegistration] => {
     const broker = { ...readEndpoints(reader), metadataReplicaId: replicaId(reader.int64()) };
-    const hasHost = featureLevel >= LEVEL.hosts && reader.bool();
+    const hasHost = hasAt(featureLevel, 'hosts') && reader.bool();
     return [broker.brokerId, hasHost ? { ...broker, brokerHost: readBrokerHost(reader) } : broker];
   });
   const retiredStores = readList(reader, () => reader.compactString());
@@ -130,7 +131,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
     const topicId = reader.uuid();
     const isInternal = reader.bool();
     const configs = new Map(readConfigs(reader));
-    const flags = featureLevel >= LEVEL.futureTimestamps ? reader.int8() : 0;
+    const flags = hasAt(featureLevel, 'topicFlags') ? reader.int8() : 0;
     let next = 0;
     const partitions = readList(
       reader,
@@ -140,7 +141,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
         version: reader.uvarint(),
         replicas: readList(reader, () => readReplica(reader)),
         removing: readList(reader, () => readReplica(reader)),
-        movedFrom: featureLevel < LEVEL.reassignment ? undefined : readMovedFrom(reader),
+        movedFrom: hasAt(featureLevel, 'reassignment') ? readMovedFrom(reader) : undefined,
       }),
     );
     return {
@@ -153,16 +154,15 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
       ...((flags & TOPIC_FLAG.isRetentionPaused) !== 0 && { isRetentionPaused: true }),
     };
   });
-  const restored = featureLevel >= LEVEL.restore && reader.bool() ? readRestoredFrom(reader) : undefined;
-  const restoredTopics =
-    featureLevel < LEVEL.topicRestore
-      ? []
-      : readList(reader, (): [string, RestoredTopic] => [reader.uuid(), readRestoredTopic(reader)]);
-  const security = featureLevel >= LEVEL.security ? readSecurity(reader) : NO_SECURITY;
-  const ownership = featureLevel >= LEVEL.takeOver ? readOwnership(reader) : NO_OWNERSHIP;
-  const drained = featureLevel >= LEVEL.reassignment ? readBrokerIds(reader) : [];
-  const groupConfigs = featureLevel >= LEVEL.consumerGroups ? readNamedConfigs(reader) : [];
-  const schemas = featureLevel >= LEVEL.schemas ? SchemaState.decode(reader.view(reader.int32())) : SchemaState.EMPTY;
+  const restored = hasAt(featureLevel, 'restore') && reader.bool() ? readRestoredFrom(reader) : undefined;
+  const restoredTopics = hasAt(featureLevel, 'topicRestore')
+    ? readList(reader, (): [string, RestoredTopic] => [reader.uuid(), readRestoredTopic(reader)])
+    : [];
+  const security = hasAt(featureLevel, 'security') ? readSecurity(reader) : NO_SECURITY;
+  const ownership = hasAt(featureLevel, 'takeOver') ? readOwnership(reader) : NO_OWNERSHIP;
+  const drained = hasAt(featureLevel, 'reassignment') ? readBrokerIds(reader) : [];
+  const groupConfigs = hasAt(featureLevel, 'groupConfigs') ? readNamedConfigs(reader) : [];
+  const schemas = hasAt(featureLevel, 'schemas') ? SchemaState.decode(reader.view(reader.int32())) : SchemaState.EMPTY;
   assert(reader.remaining === 0, `Metadata state has ${reader.remaining} trailing bytes`);
   return new MetadataState({
     clusterId,

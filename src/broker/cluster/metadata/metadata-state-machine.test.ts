@@ -8,7 +8,7 @@ import { RAFT_DRIVER_DEFAULTS } from '../../../raft/driver/raft-driver-config.ts
 import { StateDamageError } from '../../../raft/state-damage-error.ts';
 import type { CatchUpSource, StateCheckpoint } from '../../../raft/state-machine.ts';
 import { logIndex, term } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
+import { FLOOR_LEVEL } from '../../../std/feature-level.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { encodeMetadataCommand, type MetadataCommand } from './metadata-command.ts';
 import { encodeMetadataState } from './metadata-state-codec.ts';
@@ -80,7 +80,7 @@ describe('MetadataStateMachine', () => {
       );
       return stateMachine.bytesSinceCheckpoint() >= RAFT_DRIVER_DEFAULTS.checkpointBytes;
     };
-    apply(stateMachine, [{ kind: 'featureLevel', level: LEVEL.schemas }]);
+    apply(stateMachine, [{ kind: 'featureLevel', level: FLOOR_LEVEL }]);
     expect([isDueAfter(999), isDueAfter(1)]).toEqual([false, true]);
     const checkpoint = await machine.time.settle(stateMachine.checkpoint());
     expect(isDueAfter(1)).toBe(false);

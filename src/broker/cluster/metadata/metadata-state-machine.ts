@@ -16,7 +16,7 @@ import { assert } from '../../../std/assert.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../../std/brands.ts';
 import type { Disk } from '../../../std/disk.ts';
 import type { Timers } from '../../../std/environment.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
 import { finishInTurns } from '../../../std/steps.ts';
 import type { ApplyResult } from '../changes/applied.ts';
 import { applyMetadataCommand } from './apply-metadata-command.ts';
@@ -45,6 +45,8 @@ export interface MetadataStateMachineOptions {
 
 export class MetadataStateMachine implements StateMachine {
   readonly isReadOnFollowers = true;
+  /** The lowest feature level at which this broker works. It is lower only for a test's stand-in for an old release. */
+  readonly floorLevel: number;
   readonly #timers: Timers;
   readonly #files: MetadataCheckpointFiles;
   readonly #listeners = new Set<(image: MetadataState) => void>();
@@ -65,11 +67,16 @@ export class MetadataStateMachine implements StateMachine {
       options.inlineBytesMax === undefined ? {} : { inlineBytesMax: options.inlineBytesMax },
     );
     this.#highestFeatureLevel = options.highestFeatureLevel ?? HIGHEST_FEATURE_LEVEL;
+    this.floorLevel = Math.min(FLOOR_LEVEL, this.#highestFeatureLevel);
     this.#state = MetadataState.initial(options.clusterId);
   }
 
   get image(): MetadataState {
     return this.#state;
+  }
+
+  get isBelowFloor(): boolean {
+    return this.#state.featureLevel < this.floorLevel;
   }
 
   /** Called once per loop turn after the image changed, with the newest one. Returns the unsubscribe function. */

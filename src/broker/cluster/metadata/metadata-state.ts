@@ -52,8 +52,8 @@ export class MetadataState implements MetadataImage {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
   /**
-   * Includes unregistered brokers, with an empty host and a random directory id. Feature level 1 has no other way to
-   * express that, and dead brokers must be unregistered before the level can be raised.
+   * Includes unregistered brokers, with an empty host and a random directory id. That is how the entries
+   * and checkpoints express it.
    */
   readonly registrations: ReadonlyMap<BrokerId, BrokerRegistration>;
   readonly brokers: ReadonlyMap<BrokerId, BrokerRegistration>;

@@ -1,21 +1,13 @@
-/**
- * A restore or a recovery of the metadata can bring back configs that were changed later, and a restored topic gets
- * the defaults of other brokers. Only an operator knows whether these may delete records.
- */
-import { LEVEL } from '../../../std/feature-level.ts';
+import { hasAt } from '../migrations/earlier-levels.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 import type { MetadataState } from './metadata-state.ts';
-
-export function canPauseRetention({ featureLevel }: Pick<MetadataImage, 'featureLevel'>): boolean {
-  return featureLevel >= LEVEL.retentionPause;
-}
 
 /** Internal topics are left out, because their coordinators trim them. */
 export function withRetentionPaused(
   state: MetadataState,
   names: Iterable<string> = state.topics.keys(),
 ): MetadataState {
-  if (!canPauseRetention(state)) return state;
+  if (!hasAt(state.featureLevel, 'topicFlags')) return state;
   const topics = [...names].flatMap((name) => state.topics.get(name) ?? []).filter(({ isInternal }) => !isInternal);
   return state.with({
     topics: state.topics.withChanges(topics.map((topic) => [topic.name, { ...topic, isRetentionPaused: true }])),

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { FakeMetadataCluster } from '../../../../test/fakes/fake-metadata-cluster.ts';
 import { CAPTURED } from '../../../../test/fakes/metadata-commands.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { brokerId, logIndex, METADATA_GROUP_ID, term } from '../../../std/brands.ts';
+import { logIndex, METADATA_GROUP_ID, term } from '../../../std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
 import { ITEMS_PER_STEP } from '../../../std/steps.ts';
 import { type Acl, aclKey } from '../../security/acl.ts';
@@ -143,7 +143,7 @@ describe('a cluster that is restored', () => {
     expect(other.errorMessage).toBe('This cluster was already restored from point 7 of cluster old-cluster');
   });
 
-  test('must be empty, new enough and large enough', async () => {
+  test('must be empty and large enough', async () => {
     const cluster = await FakeMetadataCluster.start();
     const few = await restore(cluster, { replicationFactor: 4 });
     expect(few.errorMessage).toMatch(/has 4 replicas, but only 3 brokers are live.*--replication-factor 3$/);
@@ -152,10 +152,6 @@ describe('a cluster that is restored', () => {
       cluster.broker(1).controller.createTopics([topic], { validateOnly: false, timeoutMs: 5_000 }),
     );
     expect((await restore(cluster)).errorMessage).toMatch(/^This cluster has topics \(a\): delete them/);
-    const older = await FakeMetadataCluster.start({ levels: [3, 3, 3] });
-    for (const { id } of older.brokers) older.upgrade(id);
-    expect((await restore(older)).errorMessage).toMatch(/needs feature level 4, the cluster is at 3/);
-    expect(older.broker(brokerId(1)).controller.image.restored).toBeUndefined();
   });
 });
 
@@ -210,11 +206,6 @@ describe('a topic that is restored', () => {
     expect([...controller.image.restoredTopics.keys()]).toEqual([topicIdOf(1)]);
     await finish(1);
     expect(controller.image.restoredTopics.size).toBe(0);
-  });
-
-  test('requires feature level 5', async () => {
-    const cluster = await FakeMetadataCluster.start({ levels: [4, 4, 4] });
-    expect((await restoreTopic(cluster, 'orders', 1)).errorMessage).toMatch(/needs feature level 5.*cluster raise$/);
   });
 });
 

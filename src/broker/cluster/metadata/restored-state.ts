@@ -2,10 +2,10 @@
 
 import { assert } from '../../../std/assert.ts';
 import { groupId as toGroupId } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { deletionMarkersOf, withDeletionMarkers } from '../changes/deletion-markers.ts';
 import { type NewPlacements, newPlacements } from '../changes/new-placements.ts';
 import type { PartitionBrokers } from '../changes/partition-brokers.ts';
+import { hasAt } from '../migrations/earlier-levels.ts';
 import { SCHEMA_IDS_SKIPPED, type SchemaState } from '../schemas/schema-state.ts';
 import { sortedConfigs } from './config-entries.ts';
 import type { TopicImage } from './metadata-image.ts';
@@ -47,7 +47,7 @@ const RESTORED_FIELDS: { readonly [Field in keyof StateFields]: (restoring: Rest
   brokerConfigs: ({ own, captured }) => withOwnConfigs(captured, own),
   // A group's configs are validated together, so the target cluster's replace the backup's as a whole.
   groupConfigs: ({ own, captured }) =>
-    own.featureLevel < LEVEL.consumerGroups ? own.groupConfigs : captured.groupConfigs.withChanges(own.groupConfigs),
+    hasAt(own.featureLevel, 'groupConfigs') ? captured.groupConfigs.withChanges(own.groupConfigs) : own.groupConfigs,
   featureLevel: ({ own }) => own.featureLevel,
   clusterTimeMs: ({ own }) => own.clusterTimeMs,
   deletionMarkers: ({ own, replaced }) =>
@@ -94,7 +94,7 @@ export function restoredState(
   let next = 0;
   const topics = captures.map(({ isRetentionPaused: _, ...topic }) => ({
     ...topic,
-    ...(own.featureLevel < LEVEL.futureTimestamps && { expiresFutureTimestamps: undefined }),
+    ...(!hasAt(own.featureLevel, 'topicFlags') && { expiresFutureTimestamps: undefined }),
     partitions: topic.partitions.map(({ partition }) => ({ ...placed.placements[next++]!, partition })),
   }));
   const restored: RestoredFrom = {
@@ -114,7 +114,7 @@ export function restoredState(
  * Hence one more id is skipped for each second of the point's age.
  */
 function restoredSchemas({ own, captured, restored }: Restoring): SchemaState {
-  if (own.featureLevel < LEVEL.schemas) return own.schemas;
+  if (!hasAt(own.featureLevel, 'schemas')) return own.schemas;
   const ageSeconds = Math.min(Math.max(0, Math.floor((restored.timeMs - restored.pointMs) / 1000)), AGE_SECONDS_MAX);
   const kept = captured.schemas.sizeBytes > 0 && own.schemas.schemas.size === 0 ? captured.schemas : own.schemas;
   const settings = Array.from(

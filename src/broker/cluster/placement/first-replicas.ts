@@ -13,7 +13,7 @@ export function firstReplicasOf(
 ): readonly ReplicaPlacement[] | undefined {
   const { replicas, removing, movedFrom, version } = placement;
   const oldestFirst = [...replicas, ...removing].sort((some, other) => some.replicaId - other.replicaId);
-  // A recovery by version 0.4.0 may have appointed a leader without waiting for the outgoing replicas.
+  // Stored metadata may be from a recovery that appointed a leader without waiting for the outgoing replicas.
   if (movedFrom !== undefined && oldestFirst.some(({ storeId }) => retiredStores.has(storeId))) return undefined;
   if (version !== leastPendingChanges(placement)) return undefined;
   return oldestFirst.slice(0, (movedFrom ?? replicas).length);

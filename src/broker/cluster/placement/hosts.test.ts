@@ -258,7 +258,6 @@ test('commands and checkpoints tell a host, no host and an unknown host apart', 
 test('a new broker waits until the cluster can tell which brokers share its host', () => {
   const broker = (id: number, brokerHost?: string | null) => ({ brokerId: brokerId(id), raftHost: 'a', brokerHost });
   const joining = broker(1001, 'a');
-  expect(hostObstacle(joining, undefined)).toContain('flotilla cluster raise');
   expect(hostObstacle(joining, [broker(1, 'a'), broker(2)])).toContain('until broker 2');
   expect(hostObstacle(joining, [broker(1, null)])).toContain('until broker 1');
   expect(hostObstacle(joining, [broker(1, 'a'), broker(2, null)])).toBeUndefined();

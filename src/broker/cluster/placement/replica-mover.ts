@@ -11,10 +11,8 @@ import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { BackgroundTask } from '../../../std/background-task.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID } from '../../../std/brands.ts';
 import type { Timers } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { Log } from '../../../std/log.ts';
 import type { ChangeClient } from '../controller/change-client.ts';
-import { movesLevelRefusal } from '../controller/level-refusals.ts';
 import { desiredMembership, type MembershipFacts } from '../membership/metadata-membership.ts';
 import { brokersOf, type TopicImage } from '../metadata/metadata-image.ts';
 import { betterRacks } from './better-racks.ts';
@@ -89,8 +87,6 @@ export class ReplicaMover {
   }
 
   async #statusAfter(act: () => void | Promise<void>): Promise<PlacementStatus> {
-    const tooEarly = movesLevelRefusal(this.#options.stateMachine.image);
-    if (tooEarly !== undefined) throw new CommandRefusal(tooEarly.errorMessage!);
     await act();
     const { membership } = this.#options.raft.get(METADATA_GROUP_ID)!;
     const desired = desiredMembership(membership, this.#options) ?? membership;
@@ -104,7 +100,7 @@ export class ReplicaMover {
 
   async #run(): Promise<void> {
     const { raft, stateMachine, changes, log } = this.#options;
-    if (stateMachine.image.featureLevel < LEVEL.reassignment || raft.leaderOf(METADATA_GROUP_ID) === undefined) return;
+    if (stateMachine.isBelowFloor || raft.leaderOf(METADATA_GROUP_ID) === undefined) return;
     this.#isAskedToSpread &&= this.#isLeader;
     const situation = this.#situation();
     this.#noteNewcomers(situation.brokers);

@@ -3,7 +3,7 @@ import { FakeBroker } from '../../../../test/fakes/fake-broker.ts';
 import { FakeConsumer } from '../../../../test/fakes/fake-consumer.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId, groupId, offset } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
+import { FLOOR_LEVEL } from '../../../std/feature-level.ts';
 import { RACK_AWARE_SELECTOR } from '../../config/fetch-properties.ts';
 import { parseBrokerConfig } from '../../config/parse-broker-config.ts';
 import { Redirects } from './redirects.ts';
@@ -20,7 +20,7 @@ function setUp(leader: number, properties = ENABLED) {
   log.append(10);
   const group = Object.assign(log.group, { isInSyncFollower: leader !== 1, isKeepingUp: (): boolean => true });
   const raft = Object.assign(broker.services.raft, {
-    featureLevelOf: (): number => LEVEL.consumerGroups,
+    featureLevelOf: (): number | undefined => FLOOR_LEVEL,
     isBrokerLive: (id: number) => broker.live.has(id),
   });
   const fetch = async (rack: string, wanted = {}) => (await new FakeConsumer(broker, rack).next([wanted]))[0]!;
@@ -45,9 +45,9 @@ describe('A leader', () => {
     group.isKeepingUp = () => false;
     expect(await fetch('b'), 'lagging').toMatchObject(SERVED);
     group.isKeepingUp = () => true;
-    raft.featureLevelOf = () => LEVEL.consumerGroups - 1;
-    expect(await fetch('b'), 'older').toMatchObject(SERVED);
-    raft.featureLevelOf = () => LEVEL.consumerGroups;
+    raft.featureLevelOf = () => undefined;
+    expect(await fetch('b'), 'without a link').toMatchObject(SERVED);
+    raft.featureLevelOf = () => FLOOR_LEVEL;
     broker.services.cluster.addressOf = () => undefined;
     expect(await fetch('b'), 'without the listener').toMatchObject(SERVED);
     expect(await setUp(1, '').fetch('b'), 'without the selector').toMatchObject(SERVED);

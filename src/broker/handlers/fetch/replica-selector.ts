@@ -6,7 +6,6 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import type { Clock } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { TopicImage } from '../../cluster/metadata/metadata-image.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -88,8 +87,7 @@ export class ReplicaSelector {
       ({ brokerId }) =>
         this.#isIn(rack, brokerId) &&
         announced.includes(brokerId) &&
-        // An older broker would reject the consumer.
-        (raft.featureLevelOf(brokerId) ?? 0) >= LEVEL.consumerGroups &&
+        raft.featureLevelOf(brokerId) !== undefined &&
         cluster.addressOf(brokerId, listener) !== undefined &&
         log.group.isKeepingUp(brokerId),
     );

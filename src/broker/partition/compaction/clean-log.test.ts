@@ -6,13 +6,14 @@ import {
   PartitionFixture,
   type StoredBatch,
 } from '../../../../test/support/partition-fixture.ts';
+import { encodeEndsBy } from '../../../../test/support/stored-commands.ts';
 import { Codec } from '../../../kafka-protocol/compression.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { type BatchOptions, encodeRecordBatch, readRecords } from '../../../kafka-protocol/records.ts';
 import type { StateCheckpoint } from '../../../raft/state-machine.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { encodeCompactionCommand } from '../partition-command.ts';
-import { encodeEndTransactions, encodeTransactionalHeader } from '../transactions/transaction-command.ts';
+import { encodeTransactionalHeader } from '../transactions/transaction-command.ts';
 import type { CompactionRules } from './compaction-state.ts';
 import { rebuildSegment } from './rebuild-segment.ts';
 
@@ -167,7 +168,7 @@ describe('cleanLog()', () => {
         if (known !== undefined && random.chance(0.4)) {
           const isCommitted = random.chance(0.5);
           const identity = { producerId, producerEpoch: 0, number: known.number };
-          apply(encodeEndTransactions(1, 1, [{ ...identity, isCommitted, coordinatorTerm: 1 }]));
+          apply(encodeEndsBy(1, 1, [{ ...identity, isCommitted, coordinatorTerm: 1 }]));
           if (isCommitted) committed.push(...known.records);
           open.delete(producerId);
         } else {

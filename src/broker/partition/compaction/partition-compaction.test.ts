@@ -3,8 +3,8 @@ import { batchesCommand, PartitionFixture } from '../../../../test/support/parti
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../kafka-protocol/records.ts';
 import { term } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
+import { encodeCompactionCommand } from '../partition-command.ts';
 import { PartitionCompaction, type PartitionCompactionOptions } from './partition-compaction.ts';
 
 const MEGABYTE = 2 ** 20;
@@ -13,7 +13,6 @@ const EAGER = { dirtyShareMin: 0, lagMinMs: 0, lagMaxMs: 0, deleteRetentionMs: 0
 function leaderOf(
   fixture: PartitionFixture,
   compaction: TopicSettings['compaction'],
-  featureLevel: () => number,
   nextTimeMs = (): number => -1,
 ): PartitionCompaction {
   const propose: PartitionCompactionOptions['group']['propose'] = (pieces, done) => {
@@ -25,7 +24,6 @@ function leaderOf(
     replica: fixture.stateMachine,
     clock: fixture.time,
     settings: () => ({ cleanupPolicy: 'compact', compaction, isExported: false }),
-    featureLevel,
     confirmSettings: (done) => done(true),
     isReady: () => true,
     exportedOffset: () => undefined,
@@ -46,16 +44,15 @@ async function compactDurably(fixture: PartitionFixture): Promise<void> {
 it.each(['finishes', 'is stuck'])('PartitionCompaction changes its rules after a follower %s', async (follower) => {
   const fixture = new PartitionFixture();
   const replica = await fixture.start();
-  let level = LEVEL.compactionRules2 - 1;
-  const leader = leaderOf(fixture, EAGER, () => level);
+  const leader = leaderOf(fixture, EAGER);
   const rulesWhen = async (followerAt: number): Promise<number> => {
     await leader.maintain(1, async () => followerAt);
     await compactDurably(fixture);
     return replica.compaction.rules;
   };
   for (const value of ['1', '2', '3']) write(fixture, 'key', value);
-  expect([await rulesWhen(0), await rulesWhen(2)]).toEqual([1, 1]);
-  level++;
+  fixture.apply(encodeCompactionCommand({ kind: 'compact', timeMs: -1, to: 2, removeTo: 0, rules: 1 }));
+  await compactDurably(fixture);
   expect(await rulesWhen(0)).toBe(1);
   if (follower === 'is stuck') await fixture.time.runFor(600_001);
   expect(await rulesWhen(follower === 'is stuck' ? 0 : 2)).toBe(2);
@@ -74,12 +71,7 @@ it('PartitionCompaction erases a key on a quiet topic whose last record is its t
   await fixture.start();
   let nowMs = 0;
   const settings = { dirtyShareMin: 0.5, lagMinMs: 0, lagMaxMs: 1_000, deleteRetentionMs: 5_000 };
-  const leader = leaderOf(
-    fixture,
-    settings,
-    () => LEVEL.compactionRules2,
-    () => nowMs,
-  );
+  const leader = leaderOf(fixture, settings, () => nowMs);
   const contentAt = async (timeMs: number): Promise<string> => {
     nowMs = timeMs;
     await leader.maintain(nowMs, async () => Number.POSITIVE_INFINITY);
@@ -103,12 +95,7 @@ it('PartitionCompaction keeps a tombstone for its whole retention on a leader wh
   const fixture = new PartitionFixture();
   await fixture.start();
   let ownMs = 0;
-  const leader = leaderOf(
-    fixture,
-    { ...EAGER, deleteRetentionMs: 5_000 },
-    () => LEVEL.compactionRules2,
-    () => ownMs,
-  );
+  const leader = leaderOf(fixture, { ...EAGER, deleteRetentionMs: 5_000 }, () => ownMs);
   const contents: string[] = [];
   write(fixture, 'customer', null);
   for (ownMs of [0, 1_000, 5_999, 6_000]) {
@@ -122,7 +109,7 @@ it('PartitionCompaction keeps a tombstone for its whole retention on a leader wh
 it('PartitionCompaction meets the maximum lag while new records stay below the minimum lag', async () => {
   const fixture = new PartitionFixture();
   const replica = await fixture.start();
-  const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 150, lagMaxMs: 500 }, () => LEVEL.compactionRules2);
+  const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 150, lagMaxMs: 500 });
   for (let nowMs = 0; nowMs <= 800; nowMs += 100) {
     write(fixture, 'key', `${nowMs}`, nowMs);
     await leader.maintain(nowMs, async () => undefined);
@@ -134,7 +121,7 @@ it('PartitionCompaction does not wait for a large segment to fill, unless its re
   const fixture = new PartitionFixture({ settings: { segmentBytes: 1024 * MEGABYTE } });
   const replica = await fixture.start();
   const compaction = { dirtyShareMin: 0.5, lagMinMs: 100, lagMaxMs: Number.POSITIVE_INFINITY, deleteRetentionMs: 0 };
-  const leader = leaderOf(fixture, compaction, () => LEVEL.compaction);
+  const leader = leaderOf(fixture, compaction);
   const upsert = encodeRecordBatch([{ timestamp: 0, key: Buffer.from('key'), value: Buffer.alloc(MEGABYTE) }]);
   const decide = async (upserts: number, nowMs: number): Promise<number> => {
     for (let left = upserts; left > 0; left--) fixture.apply(batchesCommand([upsert]));
@@ -143,9 +130,9 @@ it('PartitionCompaction does not wait for a large segment to fill, unless its re
   };
   expect(await decide(15, 100)).toBe(0);
   expect(await decide(1, 99)).toBe(0);
-  expect(await decide(0, 100)).toBe(15);
+  expect(await decide(0, 100)).toBe(16);
   await fixture.compact();
-  expect(replica.log.sizeBytes).toBe(2 * upsert.length);
+  expect(replica.log.sizeBytes).toBe(upsert.length);
 });
 
 it.each([-1, Number.MAX_SAFE_INTEGER])(
@@ -153,7 +140,7 @@ it.each([-1, Number.MAX_SAFE_INTEGER])(
   async (timestamp) => {
     const fixture = new PartitionFixture();
     const replica = await fixture.start();
-    const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 100 }, () => LEVEL.compactionRules2);
+    const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 100 });
     fixture.apply(batchesCommand([encodeRecordBatch([{ timestamp, key: Buffer.from('key'), value: null }])], 1_000));
     await leader.maintain(1_099, async () => undefined);
     expect(replica.compaction.to).toBe(0);

@@ -7,7 +7,6 @@
 
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import type { ConfirmSettings } from '../confirm-settings.ts';
@@ -43,7 +42,6 @@ export interface PartitionCompactionOptions {
   readonly budgets?: WorkBudgets;
   readonly settings: () => Pick<TopicSettings, 'cleanupPolicy' | 'compaction' | 'isExported'>;
   readonly confirmSettings: ConfirmSettings;
-  readonly featureLevel: () => number;
   readonly isReady: () => boolean;
   /** Records below this offset have been exported to Iceberg. */
   readonly exportedOffset: () => number | undefined;
@@ -66,9 +64,9 @@ export class PartitionCompaction {
     askOthers: AskOthers,
     adjust: AdjustLimits = (same) => same,
   ): Promise<void> {
-    const { replica, settings, isReady, featureLevel, group } = this.#options;
+    const { replica, settings, isReady, group } = this.#options;
     const { cleanupPolicy, compaction } = settings();
-    if (!isReady() || cleanupPolicy === 'delete' || featureLevel() < LEVEL.compaction) return;
+    if (!isReady() || cleanupPolicy === 'delete') return;
     const { to, removeTo, dropped } = replica.compaction;
     const { currentTerm } = group;
     const rules = await this.#rules(askOthers);
@@ -105,9 +103,9 @@ export class PartitionCompaction {
 
   /** The rules change when every replica has finished its work, so that all store the same bytes. */
   async #rules(askOthers: AskOthers): Promise<CompactionRules> {
-    const { replica, featureLevel, clock } = this.#options;
+    const { replica, clock } = this.#options;
     const { to, rules } = replica.compaction;
-    if (rules === 2 || featureLevel() < LEVEL.compactionRules2) return rules;
+    if (rules === 2) return rules;
     if (to === 0) return 2;
     this.#waitsForRulesSinceMs ??= clock.monotonicMs();
     if (clock.monotonicMs() - this.#waitsForRulesSinceMs >= RULES_WAIT_MS) return 2;

@@ -191,19 +191,6 @@ it('drops the part of a partial copy that has expired meanwhile', async () => {
   expect(await bytesOf(follower)).toBe(await bytesOf(leader));
 });
 
-it('writes nothing new below feature level 17, but still continues after a broken link', async () => {
-  const [leader, follower] = await pair({ savesCopies: false });
-  append(30, leader, follower);
-  append(100, leader);
-  leader.apply(moveLogStartCommand(60));
-  await follower.copyFrom(leader, 40);
-  expect(follower.stateMachine.incoming.kept?.from).toBe(60);
-  expect(follower.stateMachine.log.localStartOffset).toBe(0);
-  expect(follower.platter.paths().filter((path) => path.includes('copy'))).toEqual([]);
-  await follower.copyFrom(leader);
-  expect(follower.receivedBytes).toBeLessThan(1.1 * leader.stateMachine.log.sizeBytes);
-});
-
 it('continues a copy that feature level 17 has stored, beside a log whose expired segments are gone', async () => {
   const archive = readFileSync(new URL('../../../../test/stored-data/version-17.copy', import.meta.url));
   const { checkpoint, files } = JSON.parse(`${brotliDecompressSync(archive)}`);

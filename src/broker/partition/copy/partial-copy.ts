@@ -1,6 +1,6 @@
 /**
  * The verified segments of an unfinished snapshot transfer. They hold committed batches, so any leader can continue
- * after them. From feature level 17, a file next to them lists what is synced, and a restart keeps that much:
+ * after them. A file next to them lists what is synced, and a restart keeps that much:
  *
  *     copy = CRC-32C uint32 of the rest | version int8 (0) | index int64 | term int64 | total bytes int64
  *            | count int32 × (segment as in a checkpoint | gapsTo int64)
@@ -81,7 +81,6 @@ export class PartialCopy {
     const segments = await this.#log.sync({
       segments: this.segments.map((segment) => ({ segment, description: segment.describe() })),
     });
-    if (!this.#resources.savesCopies()) return;
     await files.syncNames();
     this.#hasFile = true;
     await replaceFile(this.#resources.disk, `${directory}/${COPY_FILE}`, encode({ ...this, segments }));

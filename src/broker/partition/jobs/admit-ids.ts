@@ -2,7 +2,6 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { ID_CLAIM_BYTES, idClaimsProblem } from '../../../kafka-protocol/id-claims.ts';
 import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { BatchIds } from '../batches-command.ts';
 import type { IdTerms } from './job-ids.ts';
 
@@ -16,11 +15,8 @@ export interface IdBudget<Holder> {
 export function admitIds(
   claims: Uint8Array,
   batch: RecordBatch,
-  featureLevel: number,
   termsFor: (count: number) => IdTerms | undefined,
 ): BatchIds | { readonly errorCode: ErrorCode; readonly message: string } {
-  if (featureLevel < LEVEL.jobIds)
-    return { errorCode: ErrorCode.INVALID_REQUEST, message: needsLevel('A job id', LEVEL.jobIds, featureLevel) };
   const problem =
     batch.producerId === -1 || batch.isTransactional
       ? 'Job ids need an idempotent producer without transactions'

@@ -1,5 +1,5 @@
 /**
- * The partition commands of job ids and schedules, which need feature level 17. Their bodies have the fields below, in
+ * The partition commands of job ids and schedules. Their bodies have the fields below, in
  * this order. A batch with ids is a command of its own:
  *
  *     body = nowMs int64 | sizeMax int32 | isResuming int8 | length int32 | kafka-protocol/id-claims.ts | batch

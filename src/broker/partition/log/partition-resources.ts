@@ -49,8 +49,6 @@ export interface PartitionResources {
   readonly catchUpPace: CatchUpPace;
   /** The unfinished copies on this broker. Each has reserved the disk space that it still needs. */
   readonly partialCopies: Set<{ readonly missingBytes: number }>;
-  /** The feature level allows the files that let a copy survive a restart. */
-  readonly savesCopies: () => boolean;
   /** Calls back once the data directory's copy of the checkpoints has the durable ones. */
   readonly whenCopied: (done: () => void) => void;
   /** Stores the log starts outside the WAL. */
@@ -71,7 +69,6 @@ export interface PartitionResourceOptions extends PagePoolMachine {
   /** How much memory is kept for further reads of files. */
   readonly readPageBytesMax?: number;
   readonly catchUpFreeBytesMin: number;
-  readonly savesCopies: PartitionResources['savesCopies'];
   /** leader.replication.throttled.rate */
   readonly catchUpBytesPerSecond?: () => number;
   /** Open segment files. */
@@ -90,7 +87,6 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     budgets: budgetsOf(options),
     catchUpFreeBytesMin: options.catchUpFreeBytesMin,
     partialCopies: new Set(),
-    savesCopies: options.savesCopies,
     whenCopied: options.whenCopied,
     deletions: options.deletions,
     tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024, options),

@@ -1,5 +1,5 @@
 /**
- * The command for batches of which at least one is deduplicated by content. Requires feature level 9.
+ * The command for batches of which at least one is deduplicated by content.
  *
  *     body  = count int32 | count × (transaction number int64, 0 for none | flags int8 | digest uint32) | batches
  *     flags = 1: the batch has a digest · 2: it may rewind its producer's sequence

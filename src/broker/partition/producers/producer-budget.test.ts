@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import type { LeaderAnnouncement } from '../../../raft/raft-group.ts';
 import { brokerId, groupId } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { ProducerBudget } from './producer-budget.ts';
 
 /** Broker 1 has the limit, and broker 2 leads all partitions. */
@@ -19,7 +18,6 @@ function follower(counts: readonly number[]) {
   const shared = {
     clock: time,
     timers: time,
-    featureLevel: () => LEVEL.producerEviction,
     partitions: () => partitions,
   };
   let handle: (payload: Uint8Array) => Promise<Uint8Array>;

@@ -1,12 +1,6 @@
-/**
- * Keeps the producer states of all replicas on a broker within `max.producer.states`. Only leaders can evict, so a
- * broker near the limit tells the leaders of its most crowded partitions how many producers to keep.
- */
-import { advise } from '../../../admin-api/finding.ts';
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { GroupId } from '../../../std/brands.ts';
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { groupBy } from '../../../std/group-by.ts';
 import { binary, bool, int32, int64, nothing, repeated, struct, versioned } from '../../calls/binary.ts';
 import { definePeerService } from '../../calls/peer-service.ts';
@@ -28,7 +22,6 @@ export interface ProducerBudgetOptions {
   readonly timers: Timers;
   /** max.producer.states */
   readonly limit: number;
-  featureLevel(): number;
   /** All replicas on this broker. */
   partitions(): Iterable<BudgetedPartition>;
 }
@@ -84,14 +77,7 @@ export class ProducerBudget {
   #usage(): Usage {
     const { count, limit } = this;
     const usage = { used: count, max: limit, heaviest: () => this.#heaviest() };
-    if (this.#options.featureLevel() >= LEVEL.producerEviction) {
-      return count >= limit * FULL_SHARE ? { ...usage, finding: { severity: 'critical' } } : usage;
-    }
-    const consequence = `Memory grows, as the limit needs feature level ${LEVEL.producerEviction}`;
-    return {
-      ...usage,
-      finding: { consequence, ...advise('Once all brokers run this version', 'flotilla cluster raise') },
-    };
+    return count >= limit * FULL_SHARE ? { ...usage, finding: { severity: 'critical' } } : usage;
   }
 
   /** In the topic with the most producers. Followers know no clients. */

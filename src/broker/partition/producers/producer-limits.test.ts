@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { UNMETERED_BUDGET } from '../../../../test/support/open-test-partition.ts';
 import { logIndex } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { ProducerLimits, type ProducerLimitsOptions } from './producer-limits.ts';
 import { ProducerStates } from './producer-states.ts';
 
@@ -29,7 +28,6 @@ it.each([
     stateMachine: { producers, appliedIndex: logIndex(0) },
     clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
     expirationMs: 86_400_000,
-    featureLevel: () => LEVEL.producerEviction,
     nextTimeMs: () => nowMs,
     ledMs: () => nowMs,
   });
@@ -46,7 +44,6 @@ it('admits producers until a broker is full, and then rejects those of the heavy
     stateMachine: { producers, appliedIndex: logIndex(0) },
     clock: { monotonicMs: () => 0, wallMs: () => 0 },
     expirationMs: 86_400_000,
-    featureLevel: () => LEVEL.producerEviction,
     nextTimeMs: () => 0,
     ledMs: () => 0,
   });

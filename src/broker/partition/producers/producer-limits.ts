@@ -6,12 +6,11 @@
 
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { clientName, type Holder, type NamedClient } from '../../limits/holders.ts';
 import type { Limit } from '../../limits/limit.ts';
 import type { LimitMeter } from '../../limits/limit-meter.ts';
 import { RecentClients } from '../../limits/recent-clients.ts';
-import { encodeEvictProducers, encodeExpireProducers } from '../partition-command.ts';
+import { encodeEvictProducers } from '../partition-command.ts';
 import type { PartitionStateMachine } from '../partition-state-machine.ts';
 import { encodeForgetProducers } from '../transactions/transaction-command.ts';
 import { RESTAMPING_MS } from './evicted-producers.ts';
@@ -58,7 +57,6 @@ export interface ProducerLimitsOptions {
   readonly clock: Clock;
   /** producer.id.expiration.ms */
   readonly expirationMs: number;
-  readonly featureLevel: () => number;
   /** The time for the next command. Undefined while the time is uncertain. */
   readonly nextTimeMs: () => number | undefined;
   /** For how long this broker has led. */
@@ -89,7 +87,7 @@ export class ProducerLimits {
     const isNew = atMs - this.#led.sinceMs < Math.min(PRODUCERS_RETURN_MS, expirationMs);
     if (nowMs === undefined || isNew) return;
     const beforeMs = nowMs - expirationMs;
-    if (stateMachine.producers.hasIdle(beforeMs)) this.#forget(beforeMs, 0);
+    if (stateMachine.producers.hasIdle(beforeMs)) this.#forget(beforeMs);
     else if (this.#surplus() > 0) this.makeRoom();
   }
 
@@ -133,12 +131,10 @@ export class ProducerLimits {
 
   /** Evicts the least recently used producers if there are too many. */
   makeRoom(): void {
-    const { group, stateMachine, featureLevel } = this.#options;
+    const { group, stateMachine } = this.#options;
     const { count } = stateMachine.producers;
     if (count < PREPARED_MIN || !group.isReady || this.#isForgetting) return;
-    const surplus = this.#surplus();
-    if (featureLevel() >= LEVEL.producerEviction) this.#evict(surplus);
-    else if (surplus > 0) this.#forget(0, stateMachine.producers.evictionOffset(surplus));
+    this.#evict(this.#surplus());
   }
 
   /**
@@ -146,8 +142,8 @@ export class ProducerLimits {
    * clients wait. If it also has room for none, those of all clients do.
    */
   shrinkTo(count: number, isFull: boolean): void {
-    const { group, stateMachine, clock, featureLevel, budget } = this.#options;
-    if (!group.isReady || featureLevel() < LEVEL.producerEviction) return;
+    const { group, stateMachine, clock, budget } = this.#options;
+    if (!group.isReady) return;
     if (isFull) this.#fullUntilMs = clock.monotonicMs() + FULL_MS;
     if (isFull && count === 0) this.#exhaustedUntilMs = this.#fullUntilMs;
     if (!this.#isForgetting) this.#evict(stateMachine.producers.count - count, budget.meter);
@@ -172,15 +168,11 @@ export class ProducerLimits {
     );
   }
 
-  #forget(beforeMs: number, beforeOffset: number): void {
+  #forget(beforeMs: number): void {
     if (this.#isForgetting) return;
-    const { stateMachine, featureLevel, nextTimeMs } = this.#options;
-    const timeMs = nextTimeMs() ?? -1;
-    const command =
-      featureLevel() < LEVEL.transactions
-        ? encodeExpireProducers(timeMs, beforeMs, beforeOffset)
-        : encodeForgetProducers(timeMs, { beforeMs, beforeOffset, appliedIndex: stateMachine.appliedIndex });
-    this.#propose(command);
+    const { stateMachine, nextTimeMs } = this.#options;
+    const { appliedIndex } = stateMachine;
+    this.#propose(encodeForgetProducers(nextTimeMs() ?? -1, { beforeMs, beforeOffset: 0, appliedIndex }));
   }
 
   #propose(command: Uint8Array, done?: () => void): void {

@@ -107,7 +107,7 @@ describe('ProducerStates', () => {
     const states = new ProducerStates();
     for (let id = 1; id <= 4; id++) append(states, batch(id, 0), id);
     append(states, batch(1, 1), 5);
-    states.expire(0, states.evictionOffset(2), -1);
+    states.expire(0, 4, -1);
     expect([1, 2, 3, 4].filter((id) => states.has(id))).toEqual([1, 4]);
   });
 

@@ -36,7 +36,7 @@ const UNNOTED_KEPT_MAX = 100;
 const OLD_DUPLICATE_DISTANCE_MAX = 2 ** 30;
 const SEQUENCES_HALF = 2 ** 30;
 
-/** Flags of an encoded producer. Digests are written from feature level 9 on. */
+/** Flags of an encoded producer. */
 const IS_FROM_START = 1;
 const HAS_DIGESTS = 2;
 /** Where the first producer is encoded. */
@@ -458,15 +458,6 @@ export class ProducerStates {
     return lastTimeMs >= 0 && lastTimeMs < beforeMs && lastOffset >= (this.#evicted?.fromOffset ?? 0);
   }
 
-  /** The `beforeOffset` that makes {@link expire} remove the `count` least recently used producers. */
-  evictionOffset(count: number): number {
-    const offsets = [...this.#producers.values()]
-      .filter(({ transactions }) => (transactions ?? NO_TRANSACTIONS).openNumber === 0)
-      .map(({ lastOffset }) => lastOffset)
-      .sort((a, b) => a - b);
-    return (offsets[Math.min(count, offsets.length) - 1] ?? -1) + 1;
-  }
-
   /** Whether {@link expire} has anything to do: an idle producer, or one whose time is unknown. */
   hasIdle(beforeMs: number): boolean {
     for (const { lastTimeMs, transactions } of this.#producers.values()) {
@@ -558,7 +549,7 @@ export class ProducerStates {
     }
   }
 
-  /** Writes nothing if no term is known, as below feature level 13. */
+  /** Writes nothing if no term is known, as in an old state. */
   encodeCoordinatorTerms(writer: ByteWriter): void {
     const ids = this.#transactionalProducers().filter((id) => this.transactionsOf(id).coordinatorTerm >= 0);
     if (ids.length === 0) return;

@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { batchesCommand, PartitionFixture, testBatch } from '../../../../test/support/partition-fixture.ts';
 import type { Member } from '../../../raft/core/types.ts';
 import { type BrokerId, brokerId, groupId, replicaId } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { SILENT_LOG } from '../../../std/log.ts';
 import { stampStoredBatch, storedSizeBytes } from '../log/stored-batch.ts';
 import type { ScrubTarget } from './partition-repair.ts';
@@ -70,7 +69,6 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
       log: SILENT_LOG,
       bytesPerSecond,
       intervalMs: 10_000,
-      featureLevel: () => LEVEL.scrubPosition,
       targets: () => [target],
       targetOf: () => target,
       checkpointAgain: () => again.push(id),
@@ -302,10 +300,10 @@ describe('The scrubber', () => {
 
 describe('A pass that restarts interrupt', () => {
   /** Broker 1 has four minutes of reading, and runs for one minute at a time. */
-  async function restarting(count: number, featureLevel: number = LEVEL.scrubPosition) {
+  async function restarting(count: number) {
     const all = await replicas(count, 50_000, 0, 200);
     const run = async (): Promise<Scrubber> => {
-      const scrubber = new Scrubber({ ...all.options[0]!, featureLevel: () => featureLevel });
+      const scrubber = new Scrubber(all.options[0]!);
       scrubber.start();
       await all.time.runFor(60_000);
       scrubber.stop();
@@ -349,11 +347,5 @@ describe('A pass that restarts interrupt', () => {
     await time.runFor(300_000);
     follower.stop();
     expect(follower.damagedReplicas).toBe(1);
-  });
-
-  it('writes no file below its feature level', async () => {
-    const { platter, run } = await restarting(1, LEVEL.scrubPosition - 1);
-    await run();
-    expect(platter.paths()).not.toContain(SCRUB_POSITION_FILE);
   });
 });

@@ -13,7 +13,6 @@ import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import { crc32c } from '../../../std/crc32c.ts';
 import { DiskError } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { Log } from '../../../std/log.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
@@ -85,7 +84,6 @@ export interface ScrubberOptions {
   readonly bytesPerSecond: number;
   /** Time between the starts of two passes. */
   readonly intervalMs: number;
-  featureLevel(): number;
   targets(): Iterable<ScrubTarget>;
   targetOf(group: GroupId): ScrubTarget | undefined;
   /** Writes a new checkpoint, even if nothing changed. */
@@ -257,9 +255,9 @@ export class Scrubber {
   }
 
   async #saveIfDue(): Promise<void> {
-    const { clock, intervalMs, featureLevel, fail } = this.#options;
+    const { clock, intervalMs, fail } = this.#options;
     const isDue = clock.monotonicMs() - this.#savedMs >= Math.min(SAVE_MS, intervalMs);
-    if (!isDue || this.#pace.isStopped || featureLevel() < LEVEL.scrubPosition) return;
+    if (!isDue || this.#pace.isStopped) return;
     await this.#position.save().catch((error: unknown) => {
       if (!this.#pace.isStopped) fail(error);
     });

@@ -36,8 +36,8 @@ const BLOCKS = list(delayBlock);
 const TRAITS = struct({ traits: shareTraits, skippedTo: int64 });
 const MARKS = struct({ handledCount: int64, ranges: list(markedRange) });
 /**
- * From feature level 16, a negated epoch says that blocks of delayed jobs follow the group's progress. From level 17,
- * the marks of dead letters follow if the next offset is stored as -1 minus itself. From level 18, the group's traits
+ * A negated epoch says that blocks of delayed jobs follow the group's progress.
+ * The marks of dead letters follow if the next offset is stored as -1 minus itself. From level 18, the group's traits
  * follow if the count of accepted records is stored in that way.
  */
 const GROUP: Layout<readonly [groupId: string, ShareState]> = {

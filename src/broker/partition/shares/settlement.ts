@@ -3,7 +3,7 @@
  *
  *     settlement = from int64 | to int64 | outcome int8 | deliveries uvarint | details
  *
- * Details follow only if bit 6 of the outcome is set. They need feature level 16, as `leased` and `returned` do.
+ * Details follow only if bit 6 of the outcome is set.
  */
 import { assert } from '../../../std/assert.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';

@@ -25,9 +25,9 @@ interface Bodies {
     readonly metadataIndex: number;
     readonly settlements: readonly Settlement[];
   };
-  /** Needs feature level 16. It is rejected if the log start has moved, because that changes the blocks too. */
+  /** It is rejected if the log start has moved, because that changes the blocks too. */
   reschedule: Omit<Bodies['settle'], 'settlements'> & { readonly logStartOffset: number } & Rescheduling;
-  /** These two need feature level 17. All letters are marked, or none. They are of different jobs. */
+  /** All letters are marked, or none. They are of different jobs. */
   mark: Omit<Bodies['settle'], 'settlements'> & {
     readonly how: Handling;
     readonly letters: readonly MarkedLetter[];

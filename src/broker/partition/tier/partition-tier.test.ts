@@ -30,7 +30,6 @@ let fixture: PartitionFixture;
 let group: FakeRaftGroup;
 let bucket: FakeBucket;
 let partition: Partition;
-let featureLevel: number;
 let configs: Record<string, string>;
 let isSpaceShort: boolean;
 let confirmedTo: number;
@@ -40,7 +39,6 @@ beforeEach(async () => {
   fixture = new PartitionFixture({ settings: { segmentBytes: 400 } });
   await fixture.start();
   bucket = new FakeBucket();
-  featureLevel = 5;
   isSpaceShort = false;
   confirmedTo = Number.POSITIVE_INFINITY;
   configs = { 'remote.storage.enable': 'true', 'retention.ms': '-1' };
@@ -59,7 +57,6 @@ function open(backups?: BackupRecords): void {
     ...ORDERS,
     group,
     settings: () => resolveTopicSettings(new Map(Object.entries(configs)), new Map(), config),
-    featureLevel: () => featureLevel,
     records: new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket, backups }),
     confirmTiered: async (_, extents) => Math.min(confirmedTo, extents.at(-1)!.next),
     isSpaceShort: () => isSpaceShort,
@@ -131,8 +128,6 @@ describe('PartitionTier', () => {
     configs['local.retention.bytes'] = '0';
     await upload();
     await maintain();
-    expect(tier.listableOffset).toBe(0);
-    featureLevel = 16;
     expect(tier.listableOffset).toBe(36);
     const extents = tier.extents.slice(1, 4) as HeldExtent[];
     await Promise.all([tier.relist(bucket.putList(extents, 1), 1), commit()]);
@@ -148,7 +143,7 @@ describe('PartitionTier', () => {
     expect(await offsets()).toEqual(from(16));
   });
 
-  it('offers closed segments for upload only on the leader of a tiered topic, at the required feature level', () => {
+  it('offers closed segments for upload only on the leader of a tiered topic', () => {
     const { tier } = partition;
     expect(tier.untiered()).toMatchObject({ from: 0, to: 36, segments: 9 });
     configs['remote.log.copy.disable'] = 'true';
@@ -156,9 +151,6 @@ describe('PartitionTier', () => {
     configs = {};
     expect(tier.untiered()).toBeUndefined();
     configs = { 'remote.storage.enable': 'true' };
-    featureLevel = 4;
-    expect([tier.untiered(), tier.ledTerm]).toEqual([undefined, undefined]);
-    featureLevel = 5;
     group.become('follower', false);
     expect([tier.untiered(), tier.ledTerm]).toEqual([undefined, undefined]);
   });
@@ -373,24 +365,16 @@ describe('PartitionTier', () => {
     partition.moveLogStart(offset(24), () => undefined);
     group.commit();
     const [first, second, third] = partition.tier.dropped;
-    // Below level 6 only a prefix can be forgotten, and the first object still exists.
-    await partition.tier.forgetDropped([second!]);
-    expect(group.proposals).toEqual([]);
-    featureLevel = 6;
     for (const [gone, left] of [
       [second!, [first, third]],
       [first!, [third]],
+      [third!, []],
     ] as const) {
       const forgotten = partition.tier.forgetDropped([gone]);
       group.commit();
       await forgotten;
       expect(partition.tier.dropped).toEqual(left);
     }
-    featureLevel = 5;
-    const forgotten = partition.tier.forgetDropped([third!]);
-    group.commit();
-    await forgotten;
-    expect(partition.tier.dropped).toEqual([]);
   });
 
   it('deletes local and tiered records by age, but keeps unexported tiered ones', async () => {

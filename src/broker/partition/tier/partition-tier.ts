@@ -4,14 +4,13 @@
  */
 import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Timers } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { sleep } from '../../../std/sleep.ts';
 import type { WorkBudgets } from '../../../std/work-budgets.ts';
 import { deletesLocalCopies } from '../../config/remote-storage-rules.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { type BatchRun, readBatchRun } from '../batch-run.ts';
 import type { ConfirmSettings } from '../confirm-settings.ts';
-import { encodeMoveLogStart, encodeTierCommand, type TierCommand } from '../partition-command.ts';
+import { encodeMoveLogStart, encodeTierCommand, type ProposedTierCommand } from '../partition-command.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { PartitionRetention } from '../partition-retention.ts';
 import { retentionLogStart, writtenByMs } from '../retention.ts';
@@ -37,7 +36,6 @@ export interface PartitionTierOptions {
   readonly budgets: WorkBudgets;
   readonly settings: () => Pick<TopicSettings, 'remoteStorage' | 'cleanupPolicy'>;
   readonly confirmSettings: ConfirmSettings;
-  readonly featureLevel: () => number;
   /** Undefined if this broker has no object store. */
   readonly confirm: ConfirmExtents | undefined;
   /** A broker with a full disk only leads if no majority has space. */
@@ -66,8 +64,8 @@ export class PartitionTier implements TierablePartition {
   }
 
   get ledTerm(): number | undefined {
-    const { log, group, featureLevel } = this.#options;
-    return log.isReady && featureLevel() >= LEVEL.tier ? group.currentTerm : undefined;
+    const { log, group } = this.#options;
+    return log.isReady ? group.currentTerm : undefined;
   }
 
   get isTiered(): boolean {
@@ -89,8 +87,7 @@ export class PartitionTier implements TierablePartition {
 
   /** An extent with local copies stays in the state, so that it can be uploaded again even if all objects are lost. */
   get listableOffset(): number {
-    const { replica, featureLevel } = this.#options;
-    return featureLevel() >= LEVEL.extentLists ? replica.tier.releasedOffset : 0;
+    return this.#options.replica.tier.releasedOffset;
   }
 
   get extents(): readonly HeldEntry[] {
@@ -135,7 +132,7 @@ export class PartitionTier implements TierablePartition {
     return isApplied;
   }
 
-  async #commit(term: number, commandAt: (timeMs: number) => TierCommand): Promise<boolean> {
+  async #commit(term: number, commandAt: (timeMs: number) => ProposedTierCommand): Promise<boolean> {
     for (let attempt = 1; term === this.ledTerm; attempt++) {
       const outcome = await this.#propose(commandAt(this.#options.nextTimeMs()));
       if (outcome.kind === 'applied') {
@@ -150,22 +147,9 @@ export class PartitionTier implements TierablePartition {
   }
 
   async forgetDropped(extents: readonly DroppedExtent[]): Promise<void> {
-    const command = this.#forgetting(new Set(extents.map(({ nonce }) => nonce)));
-    const outcome = command && (await this.#propose(command));
-    if (outcome !== undefined && outcome.kind !== 'applied')
-      throw new Error('Failed to commit the removal of dropped extents');
-  }
-
-  /** Returns undefined if, at this feature level, earlier dropped extents must be deleted first. */
-  #forgetting(nonces: ReadonlySet<string>): TierCommand | undefined {
-    const { featureLevel, nextTimeMs } = this.#options;
-    const timeMs = nextTimeMs();
-    if (featureLevel() >= LEVEL.tierRemovals) return { kind: 'removed', timeMs, nonces: [...nonces] };
-    const { dropped } = this;
-    const firstKept = dropped.find(({ nonce }) => !nonces.has(nonce));
-    const throughIndex = firstKept === undefined ? dropped.at(-1)?.index : firstKept.index - 1;
-    const isAny = throughIndex !== undefined && dropped[0]!.index <= throughIndex;
-    return isAny ? { kind: 'swept', timeMs, throughIndex } : undefined;
+    const nonces = [...new Set(extents.map(({ nonce }) => nonce))];
+    const outcome = await this.#propose({ kind: 'removed', timeMs: this.#options.nextTimeMs(), nonces });
+    if (outcome.kind !== 'applied') throw new Error('Failed to commit the removal of dropped extents');
   }
 
   /** Call when the disk is full or more records may have become releasable. */
@@ -287,14 +271,14 @@ export class PartitionTier implements TierablePartition {
     this.#proposeOnce({ kind: 'untiered', timeMs: nextTimeMs() });
   }
 
-  #proposeOnce(command: TierCommand): void {
+  #proposeOnce(command: ProposedTierCommand): void {
     this.#isProposing = true;
     this.#options.group.propose([encodeTierCommand(command)], () => {
       this.#isProposing = false;
     });
   }
 
-  #propose(command: TierCommand): Promise<ProposalOutcome> {
+  #propose(command: ProposedTierCommand): Promise<ProposalOutcome> {
     return new Promise((resolve) => this.#options.group.propose([encodeTierCommand(command)], resolve));
   }
 }

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { encodeSwept } from '../../../../test/support/stored-commands.ts';
 import { encodeTieredList } from '../../../modules/tier/tiered-list.ts';
 import { decodePartitionCommand, encodeTierCommand, type TierCommand } from '../partition-command.ts';
 import { TierState } from './tier-state.ts';
@@ -179,7 +180,9 @@ describe('tier commands', () => {
     );
     fc.assert(
       fc.property(anyCommand, (command) => {
-        expect(decodePartitionCommand(encodeTierCommand(command))).toEqual(command);
+        const bytes =
+          command.kind === 'swept' ? encodeSwept(command.timeMs, command.throughIndex) : encodeTierCommand(command);
+        expect(decodePartitionCommand(bytes)).toEqual(command);
       }),
     );
   });

@@ -3,6 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
 import { openTestPartition } from '../../../../test/support/open-test-partition.ts';
 import { moveLogStartCommand, PartitionFixture } from '../../../../test/support/partition-fixture.ts';
+import { encodeEndsBy } from '../../../../test/support/stored-commands.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { iterateBatches, RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
@@ -15,7 +16,7 @@ import { encodeCompactionCommand } from '../partition-command.ts';
 import { ProducerStates } from '../producers/producer-states.ts';
 import { blockIn } from './abort-block.ts';
 import { PartitionTransactions } from './partition-transactions.ts';
-import { type EndRules, encodeEndTransactions, encodeTransactionalHeader } from './transaction-command.ts';
+import { type EndRules, encodeTransactionalHeader } from './transaction-command.ts';
 import { TransactionScan } from './transaction-scan.ts';
 
 /** Each record has a key of its own, so compaction keeps all that are committed. */
@@ -51,7 +52,7 @@ class Replica extends PartitionFixture {
     const producer = this.#producers[producerId]!;
     this.write(producerId);
     const end = { producerId, producerEpoch: 0, number: producer.number++, isCommitted, coordinatorTerm: 1 };
-    this.apply(encodeEndTransactions(1, 1, [end], this.rules), this.term);
+    this.apply(encodeEndsBy(1, 1, [end], this.rules), this.term);
     if (isCommitted) this.committed.push(...producer.open);
     producer.open = [];
   }

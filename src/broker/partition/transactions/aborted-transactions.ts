@@ -19,7 +19,7 @@ const HAS_LINKS = -1;
 export class AbortedTransactions {
   /** Ordered by last offset. Removals replace the arrays, so that views are unaffected. */
   #links: readonly BlockLink[] = [];
-  /** Follows `#links`. Below feature level 17 there may be thousands, and each later marker carries one off. */
+  /** Follows `#links`. An old state may have thousands, and each later marker carries one off. */
   #packed: readonly PackedTransactions[] = [];
   /** Follows `#packed`. Empty only if that is empty too. */
   #latest: AbortedTransaction[] = [];

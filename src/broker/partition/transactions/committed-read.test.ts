@@ -7,13 +7,14 @@ import {
   splitBatches,
   testBatch,
 } from '../../../../test/support/partition-fixture.ts';
+import { encodeEndsBy } from '../../../../test/support/stored-commands.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import type { Partition } from '../partition.ts';
 import type { Isolation } from '../partition-log.ts';
 import type { BatchResult } from '../partition-state-machine.ts';
-import { encodeEndTransactions, encodeTransactionalHeader } from './transaction-command.ts';
+import { encodeTransactionalHeader } from './transaction-command.ts';
 
 let fixture: PartitionFixture;
 let partition: Partition;
@@ -44,9 +45,7 @@ function write(producerId: number, number: number, records = 1): number {
 }
 
 function end(producerId: number, number: number, isCommitted: boolean): void {
-  fixture.apply(
-    encodeEndTransactions(1, 1, [{ producerId, producerEpoch: 0, number, isCommitted, coordinatorTerm: 1 }]),
-  );
+  fixture.apply(encodeEndsBy(1, 1, [{ producerId, producerEpoch: 0, number, isCommitted, coordinatorTerm: 1 }]));
 }
 
 interface Read {

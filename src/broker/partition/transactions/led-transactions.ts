@@ -2,15 +2,8 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { ProduceResult } from '../partition-log.ts';
-import {
-  type CommitVeto,
-  TRANSACTIONS_NEED_LEVEL,
-  type TransactionEnd,
-  type TransactionIdentity,
-  type VetoCommit,
-} from '../transaction.ts';
+import type { CommitVeto, TransactionEnd, TransactionIdentity, VetoCommit } from '../transaction.ts';
 import { encodeEndTransactions, encodeTransactionalExtensionHeader } from './transaction-command.ts';
 import {
   type FoundTransaction,
@@ -25,7 +18,6 @@ const ABORTABLE_SINCE_VERSION = 11;
 export interface LedTransactionsOptions extends Omit<TransactionGateOptions, 'ask'> {
   readonly group: Pick<RaftGroup, 'propose' | 'isReady'>;
   readonly clock: Clock;
-  readonly featureLevel: () => number;
   readonly abortsPerBlock: number;
   /** Without it, transactional batches are rejected. */
   readonly ask: TransactionGateOptions['ask'] | undefined;
@@ -51,10 +43,12 @@ export class LedTransactions {
 
   /** See {@link TransactionGate.find}. */
   find(request: TransactionRequest, done: (found: FoundTransaction) => void): void {
-    if (this.#gate !== undefined && this.#options.featureLevel() >= LEVEL.transactions) {
-      return this.#gate.find(request, done);
-    }
-    done({ kind: 'refused', errorCode: ErrorCode.INVALID_TXN_STATE, message: TRANSACTIONS_NEED_LEVEL });
+    if (this.#gate !== undefined) return this.#gate.find(request, done);
+    done({
+      kind: 'refused',
+      errorCode: ErrorCode.INVALID_TXN_STATE,
+      message: 'This broker has no transaction coordinator',
+    });
   }
 
   /**
@@ -78,15 +72,12 @@ export class LedTransactions {
 
   /** Idempotent. Calls back after apply. INVALID_TXN_STATE, which is a bug, means that an earlier one is still open. */
   end(ends: readonly TransactionEnd[], done: (errorCode: ErrorCode) => void): void {
-    const { group, clock, nextTimeMs, featureLevel, abortsPerBlock } = this.#options;
+    const { group, clock, nextTimeMs, abortsPerBlock } = this.#options;
     if (!group.isReady) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     const timeMs = nextTimeMs();
-    const rules = {
-      keepsTerms: featureLevel() >= LEVEL.consumerGroups,
-      blockSize: featureLevel() >= LEVEL.abortBlocks ? abortsPerBlock : undefined,
-    };
-    group.propose([encodeEndTransactions(timeMs ?? -1, timeMs ?? Math.round(clock.wallMs()), ends, rules)], (outcome) =>
-      done(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER),
+    group.propose(
+      [encodeEndTransactions(timeMs ?? -1, timeMs ?? Math.round(clock.wallMs()), ends, abortsPerBlock)],
+      (outcome) => done(outcome.kind === 'applied' ? (outcome.result as ErrorCode) : ErrorCode.NOT_LEADER_OR_FOLLOWER),
     );
   }
 

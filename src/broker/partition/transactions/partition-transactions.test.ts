@@ -5,17 +5,16 @@ import {
   PartitionFixture,
   testBatch,
 } from '../../../../test/support/partition-fixture.ts';
+import { encodeEndsBy, encodeExpireProducers } from '../../../../test/support/stored-commands.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { readRecords } from '../../../kafka-protocol/records.ts';
 import { decodePartitionState, decodeProducers, encodeProducers } from '../partition-checkpoint.ts';
-import { encodeExpireProducers } from '../partition-command.ts';
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from '../partition-extension.ts';
 import type { BatchResult } from '../partition-state-machine.ts';
 import { restoredPieces } from '../restored-partition.ts';
 import { PartitionTransactions } from './partition-transactions.ts';
 import {
-  encodeEndTransactions,
   encodeForgetProducers,
   encodeTransactionalExtensionHeader,
   encodeTransactionalHeader,
@@ -49,7 +48,7 @@ function write({ producerId = 1, epoch = 0, sequence = 0, number, isResuming = f
 
 function end(number: number, isCommitted = true, { producerId = 1, epoch = 0 } = {}): unknown {
   const decided = { producerId, producerEpoch: epoch, number, isCommitted, coordinatorTerm: 9 };
-  return fixture.apply(encodeEndTransactions(1_000, 1_234, [decided]));
+  return fixture.apply(encodeEndsBy(1_000, 1_234, [decided]));
 }
 
 const state = (): { stable: number; end: number } => ({
@@ -289,10 +288,10 @@ describe("the coordinator's term", () => {
   };
 
   it('is stored only by the command of level 13, and a restore forgets it', () => {
-    fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 5 }]));
+    fixture.apply(encodeEndsBy(1_000, 1_000, [{ ...decided, number: 5 }]));
     const { length } = fixture.stateMachine.transactions.encode();
     expect(reopened().producers.transactionsOf(1).coordinatorTerm).toBe(-1);
-    fixture.apply(encodeEndTransactions(1_000, 1_000, [{ ...decided, number: 6 }], { keepsTerms: true }));
+    fixture.apply(encodeEndsBy(1_000, 1_000, [{ ...decided, number: 6 }], { keepsTerms: true }));
     const { producers, transactions } = reopened();
     expect(producers.transactionsOf(1).coordinatorTerm).toBe(9);
     transactions.endOpen(0, new Map());

@@ -1,5 +1,5 @@
 /**
- * Bodies of the transaction commands, which require feature level 8. See partition-command.ts for the header.
+ * Bodies of the transaction commands. See partition-command.ts for the header.
  *
  *     transactionalBatches   = count int32 | isResuming int8 | count × transaction number int64 (0: none) | batches
  *     endTransactions        = stamp int64 | count int32 × (identity | committed int8 | coordinator term int64)
@@ -7,8 +7,8 @@
  *     forgetProducers        = as expireProducers | the leader's applied index int64
  *     identity               = producer id int64 | epoch int16 | number int64
  *
- * From level 13, endTransactions has a second kind with the same body, whose coordinator terms become part of the
- * state. From level 17 it has a third, which ends with the block size int32.
+ * Leaders write the third kind of endTransactions, which ends with the block size int32. Stored logs also have the
+ * first two, and the coordinator terms of the first do not become part of the state.
  */
 import { assert } from '../../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from '../batches-command.ts';
@@ -27,7 +27,7 @@ const KIND = {
 const END_BYTES = 27;
 const IDENTITY_BYTES = 18;
 
-/** What the feature level allows the end of a transaction to do. */
+/** What the kind of its command lets the end of a transaction do. */
 export interface EndRules {
   readonly keepsTerms?: boolean;
   /** So many aborted transactions form a block, which a marker carries. It implies `keepsTerms`. */
@@ -71,15 +71,11 @@ export function encodeEndTransactions(
   timeMs: number,
   stampMs: number,
   ends: readonly TransactionEnd[],
-  { keepsTerms, blockSize }: EndRules = {},
+  blockSize: number,
 ): Uint8Array {
-  const kind = keepsTerms ? KIND.endTransactionsKeepingTerms : KIND.endTransactions;
   const bodyBytes = 12 + ends.length * END_BYTES;
-  const bytes =
-    blockSize === undefined
-      ? commandHeader(kind, timeMs, bodyBytes)
-      : commandHeader(KIND.endTransactionsInBlocks, timeMs, bodyBytes + 4);
-  if (blockSize !== undefined) writeInt32(bytes, COMMON_BYTES + bodyBytes, blockSize);
+  const bytes = commandHeader(KIND.endTransactionsInBlocks, timeMs, bodyBytes + 4);
+  writeInt32(bytes, COMMON_BYTES + bodyBytes, blockSize);
   writeInt64(bytes, COMMON_BYTES, stampMs);
   writeInt32(bytes, COMMON_BYTES + 8, ends.length);
   for (const [i, end] of ends.entries()) {

@@ -3,7 +3,6 @@ import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
 import { openTestPartition } from '../../../../test/support/open-test-partition.ts';
 import { PartitionFixture, testBatch } from '../../../../test/support/partition-fixture.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import type { Partition } from '../partition.ts';
 import type { ProduceResult } from '../partition-log.ts';
@@ -14,7 +13,6 @@ const { NONE, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, NOT_ENOUGH_REPLICAS, NO
 let fixture: PartitionFixture;
 let group: FakeRaftGroup;
 let partition: Partition;
-let featureLevel: number;
 /** Coordinator requests that the test has yet to answer. */
 let questions: { question: TransactionLookup; answer: (answer: TransactionLookupResult) => void }[];
 
@@ -23,7 +21,6 @@ beforeEach(async () => {
   await fixture.start();
   group = new FakeRaftGroup(fixture.stateMachine);
   questions = [];
-  featureLevel = LEVEL.transactions;
   const settings = {
     maxMessageBytes: 30_000_000,
     timestampType: 'CreateTime',
@@ -35,7 +32,6 @@ beforeEach(async () => {
   partition = openTestPartition(fixture, {
     group,
     settings: () => settings,
-    featureLevel: () => featureLevel,
     askTransaction: (question, answer) => questions.push({ question, answer }),
   });
 });
@@ -206,11 +202,5 @@ describe('a batch of a transaction', () => {
   it('is rejected when too many bytes are waiting', async () => {
     const answers = Array.from({ length: 5 }, (_, sequence) => send({ sequence, valueBytes: 4_000_000 }));
     expect(answers.map(({ code }) => code)).toEqual([undefined, undefined, undefined, undefined, NOT_ENOUGH_REPLICAS]);
-  });
-
-  it('is rejected below the required feature level', () => {
-    featureLevel--;
-    expect(send()).toEqual({ code: INVALID_TXN_STATE });
-    expect(questions).toEqual([]);
   });
 });

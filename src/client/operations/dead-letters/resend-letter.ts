@@ -3,9 +3,10 @@ import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
 import { describeGroup } from '../../admin/groups.ts';
 import { shareSettings } from '../../admin/share-settings.ts';
+import { speaksToFlotilla } from '../../feature-level.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { nameOf } from '../../topic-partition.ts';
-import { hasJobsApi, openJobGroup } from '../jobs/ask-jobs.ts';
+import { openJobGroup } from '../jobs/ask-jobs.ts';
 import { handleDeadJobs } from '../jobs/handle-dead-jobs.ts';
 import { type Place, placeName } from '../jobs/job.ts';
 import { checkLetters, reopenLetters } from '../jobs/mark-letters.ts';
@@ -46,6 +47,6 @@ export async function resendLetter(client: KafkaClient, resend: Resend): Promise
 }
 
 async function keepsLetters(client: KafkaClient, group: string, topic: string): Promise<boolean> {
-  if (!(await hasJobsApi(client)) || (await describeGroup(client, group)).type !== 'share') return false;
+  if (!(await speaksToFlotilla(client)) || (await describeGroup(client, group)).type !== 'share') return false;
   return (await shareSettings(client, group)).deadLetterTopic === topic;
 }

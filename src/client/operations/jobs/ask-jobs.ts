@@ -1,10 +1,10 @@
 /** Sends requests of the Jobs API to the leader of a partition. */
 import type { EncodableRequestOf } from '../../../kafka-protocol/api.ts';
 import { type JOBS_ACTIONS, type JobsResponse, jobsApi } from '../../../kafka-protocol/jobs-api.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
+import { FLOOR_LEVEL } from '../../../std/feature-level.ts';
 import { describeGroup } from '../../admin/groups.ts';
 import { type SharePosition, sharePositions } from '../../admin/share-offsets.ts';
-import { readFeatureLevel } from '../../feature-level.ts';
+import { OWN_BROKERS, readFeatureLevel } from '../../feature-level.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { expectNone } from '../../request-error.ts';
 import { nameOf, type TopicPartition } from '../../topic-partition.ts';
@@ -21,20 +21,10 @@ export interface JobGroup {
   readonly positions: readonly SharePosition[];
 }
 
-export async function hasJobsApi(client: KafkaClient): Promise<boolean> {
-  return (await readFeatureLevel(client)).before >= LEVEL.deadJobs;
-}
-
 /** Throws unless it is a share group, on a cluster that serves the API. */
 export async function openJobGroup(client: KafkaClient, group: string): Promise<JobGroup> {
-  const { before: level, highest } = await readFeatureLevel(client);
-  if (level < LEVEL.deadJobs) {
-    throw new Error(
-      highest < LEVEL.deadJobs
-        ? `Access to single jobs needs Flotilla brokers that support feature level ${LEVEL.deadJobs}`
-        : needsLevel('Access to single jobs', LEVEL.deadJobs, level),
-    );
-  }
+  const { before: level } = await readFeatureLevel(client);
+  if (level < FLOOR_LEVEL) throw new Error(`Access to single jobs needs ${OWN_BROKERS}`);
   const { type, state } = await describeGroup(client, group);
   if (type !== 'share')
     throw new Error(`Group ${group} ${state === 'Dead' ? 'does not exist' : 'is not a share group'}`);

@@ -16,8 +16,15 @@ import { EXTENT_RULES } from './extent-rules.ts';
 import { POINTS_KEPT } from './retained-points.ts';
 
 const HOUR_MS = 3_600_000;
-/** A kilobyte stands for a megabyte. */
-const RULES = { ...EXTENT_RULES, objectBytes: 64_000, fullBytes: 32_000, singleBytes: 4_000, packBytes: 32_000 };
+/** A kilobyte stands for a megabyte. Lists of extents would not shrink with it, so there are none. */
+const RULES = {
+  ...EXTENT_RULES,
+  objectBytes: 64_000,
+  fullBytes: 32_000,
+  singleBytes: 4_000,
+  packBytes: 32_000,
+  listsPerRound: 0,
+};
 const LOG_BYTES = 640_000;
 const BATCH_RECORDS = 100;
 const BROKERS = [1, 2, 3];
@@ -107,12 +114,6 @@ it('objects shrink when the link becomes slow', async () => {
   const stage = new Stage(10_000);
   await stage.time.runFor(28_000);
   stage.bytesPerSecond = 300;
-  expect(await stage.finish()).toBeLessThan(1.3);
-});
-
-it('the backfill ends although older brokers ignore the size', async () => {
-  const stage = new Stage(400);
-  stage.cluster.changeRequest = (request) => ({ ...request, sizeBytes: undefined });
   expect(await stage.finish()).toBeLessThan(1.3);
 });
 

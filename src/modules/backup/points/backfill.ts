@@ -39,7 +39,7 @@ export interface BackfillState {
 
 /** The size of a broker's first object, and of the smallest, as a share of the full size. */
 const SMALLEST_SHARE = 1 / 16;
-/** For uploads that cannot shrink: the smallest objects, those that replace others, and those of older brokers. */
+/** For uploads that cannot shrink: the smallest objects, and those that replace others. */
 const WAIT_MS_MAX = 480_000;
 /** The shortest time between two warnings about one broker. */
 const WARNING_MS = 600_000;

@@ -17,10 +17,8 @@ export interface CaptureRequest {
   readonly partitions: readonly (PartitionId & {
     /** A partition that is still at this index is not captured. -1 forces a capture. */
     readonly knownIndex: number;
-    /** After a recovery or rollback, an index can recur in another term. Older brokers do not send this. */
+    /** After a recovery or rollback, an index can recur in another term. */
     readonly knownTerm?: number | undefined;
-    /** Reserved: older brokers send it, and it is ignored. */
-    readonly knownEnd?: number | undefined;
   })[];
 }
 
@@ -29,14 +27,12 @@ export interface CapturedLog {
   readonly term: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** Where the records of `knownTerm` and earlier terms end. Older brokers do not send it. */
+  /** Where the records of `knownTerm` and earlier terms end. */
   readonly knownTermEnd?: number | undefined;
   readonly compacted?: CompactedLog | undefined;
   /** The size of a compacted log, and whether this replica has yet to finish that compaction. */
   readonly logBytes?: number | undefined;
   readonly isCompacting?: boolean | undefined;
-  /** Reserved: older brokers send it, and it is ignored. */
-  readonly hasCompactedAbort?: true | undefined;
   readonly hasShares?: true | undefined;
 }
 
@@ -53,12 +49,12 @@ export interface UploadRequest {
 export const ROLLED_BACK = 'It has other records than the backup, and is uploaded again';
 
 export interface KnownObjects {
-  /** The extent that the upload continues. Older brokers do not send it. */
+  /** The extent that the upload continues. */
   readonly last?: Extent | undefined;
   /** The backup's extents from `from` on, if compaction may have removed some of their records from the log. */
   readonly kept?: readonly Extent[] | undefined;
-  /** The key of the newest tiered object in the backup, or empty if none. Undefined forbids tiered references. */
-  readonly newestTiered?: string | undefined;
+  /** The key of the newest tiered object in the backup, or empty if none. */
+  readonly newestTiered: string;
 }
 
 export interface NextExtent {
@@ -88,7 +84,7 @@ export interface BackfillRequest extends PartitionId {
   readonly number: number;
   /** If undefined, about `sizeBytes` of records before `to`. */
   readonly from?: number | undefined;
-  /** The default is the full size of an object. Older brokers ignore it. */
+  /** The default is the full size of an object. */
   readonly sizeBytes?: number | undefined;
   readonly to: number;
   readonly level: number;

@@ -11,7 +11,6 @@
  */
 
 import type { Environment } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { toHex } from '../../../std/hex.ts';
 import { sleep } from '../../../std/sleep.ts';
 import { eraOf } from '../../../std/term-era.ts';
@@ -112,13 +111,11 @@ export class BackupRound {
   /** Partitions whose backup starts over. */
   readonly #begun = new Set<string>();
   #renewed = 0;
-  #featureLevel: number;
 
   constructor(options: RoundOptions) {
     this.#options = options;
     this.#id = toHex(options.environment.random.bytes(8));
     this.#rows = new Map(options.last.rows.map((row) => [nameOf(row), row]));
-    this.#featureLevel = options.last.featureLevel;
     this.#objects = new Map([...options.last.objects, ...options.backfilledObjects]);
     this.#lists = new RowLists({ ...options, number: options.last.number + 1, objects: this.#objects });
   }
@@ -134,7 +131,6 @@ export class BackupRound {
     const metadata = await this.#captureAll(HOLD_MS);
     const fingerprint = metadata.fingerprint();
     const existing = new Set(metadata.partitions.map(nameOf));
-    this.#featureLevel = metadata.featureLevel;
     const uploaded = await this.#upload(existing);
     for (const name of this.#gaps.keys()) if (!existing.has(name)) this.#gaps.delete(name);
     const topicIds = new Set(last.rows.map(({ topicId }) => topicId));
@@ -156,7 +152,7 @@ export class BackupRound {
       .filter(([name]) => existing.has(name))
       .map(([, row]) => this.#withBackfilled(row));
     const current = updated.map((row) => withRefresh(row, startedMs, this.#options.rules));
-    const rows = metadata.featureLevel >= LEVEL.extentLists ? await this.#lists.shorten(current) : current;
+    const rows = await this.#lists.shorten(current);
     const isRefreshSame = current.every((row, at) => row === updated[at]);
     const areRowsSame = uploaded.size === 0 && backfilled.size === 0 && isRefreshSame && !this.#lists.hasChanged;
     if (areRowsSame && fingerprint === previous && schemas === last.schemas && !isWanted) {
@@ -275,8 +271,7 @@ export class BackupRound {
     if (typeof first === 'object') return first.index;
     const row = this.#rows.get(nameOf(partition));
     if (row === undefined || this.#isDamaged(row.extents) || needsAllTiered(row.extents)) return -1;
-    const isDue =
-      this.#options.outdated.has(row.state.key) || (this.#featureLevel >= LEVEL.refreshedBackup && isUnmeasured(row));
+    const isDue = this.#options.outdated.has(row.state.key) || isUnmeasured(row);
     if (!isDue || this.#renewed === RENEWED_MAX) return row.index;
     this.#renewed++;
     return -1;
@@ -300,14 +295,13 @@ export class BackupRound {
 
   async #uploadAt(broker: number, captures: readonly Captured[]): Promise<PointRow[]> {
     const { cluster } = this.#options;
-    const namesTiered = this.#featureLevel >= LEVEL.tierInBackup;
     const partitions = captures.map((captured) => {
       const { topicId, partition } = captured.partition;
       const name = nameOf({ topicId, partition });
       const extents = this.#extentsBefore(captured);
       const known = {
         last: this.#isDamaged(extents.slice(-1)) ? undefined : extents.at(-1),
-        ...(namesTiered ? { newestTiered: needsAllTiered(extents) ? '' : newestTiered(extents) } : {}),
+        newestTiered: needsAllTiered(extents) ? '' : newestTiered(extents),
       };
       // Do not merge extents while the partition's backup is behind.
       if (this.#options.gaps.has(name)) {
@@ -392,7 +386,6 @@ export class BackupRound {
     }
     const uploaded = tiered === undefined ? extents : [...extentsOf(tiered), ...extents];
     const row = this.#row(partition, log, state, withUploaded(this.#extentsBefore(captured), uploaded));
-    if (this.#featureLevel < LEVEL.refreshedBackup) return row;
     const before = this.#begun.has(nameOf(row)) ? undefined : previous?.compaction;
     return { ...row, compaction: capturedCompaction(before, log, this.#options.cluster.nowMs()) };
   }

@@ -5,7 +5,6 @@ import type { ModelPartition } from '../../../../test/simulation/backup/model-pa
 import { runTakeOverScenario } from '../../../../test/simulation/backup/take-over-scenario.ts';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import { HEALTHY_BUCKET, SimulatedBucket } from '../../../../test/simulation/simulated-object-store.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { isTiered } from '../../bucket/backup-keys.ts';
 import { decodePoint } from '../../bucket/point.ts';
@@ -63,7 +62,6 @@ it('a verification ends the warning about a tiered object that was put back', as
   const scenario = new Scenario(1);
   const { cluster, time, bucket, folder, logs } = scenario;
   const log = logs[0]!;
-  cluster.featureLevel = 16;
   log.append(5, time.wallMs());
   cluster.copy(log, log.now.end);
   await time.runFor(10_000);
@@ -81,7 +79,6 @@ it('a corrupt tiered object is reported by plain verifications and by the next l
   const scenario = new Scenario(1);
   const { cluster, time, bucket, folder, logs } = scenario;
   const log = logs[0]!;
-  cluster.featureLevel = LEVEL.corruptObjects;
   log.append(5, time.wallMs());
   cluster.copy(log, log.now.end);
   await time.runFor(10_000);
@@ -116,7 +113,6 @@ it('data deleted from the bucket is uploaded again, including that of compacted 
   for (let seed = 1; seed <= SEEDS; seed++) {
     const hasLists = seed % 2 === 0;
     const scenario = new Scenario(seed, hasLists);
-    if (hasLists) scenario.cluster.featureLevel = 16;
     scenario.isTiered = false;
     const { time, random, logs, bucket, folder } = scenario;
     scenario.create({ topicId: logs[0]!.topicId, partition: 1 });

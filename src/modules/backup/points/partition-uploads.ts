@@ -271,9 +271,9 @@ export class PartitionUploads {
     round: Round,
     source: PartitionSource,
     { tiered }: Captured,
-    { from, newestTiered }: { readonly from: number; readonly newestTiered: string | undefined },
+    { from, newestTiered }: { readonly from: number; readonly newestTiered: string },
   ): TieredObjects | undefined {
-    if (tiered === undefined || newestTiered === undefined) return undefined;
+    if (tiered === undefined) return undefined;
     if (tiered.end < from && source.sizeBetween(tiered.end, from) > this.#options.rules.objectBytes) return undefined;
     const following = tiered.after(newestTiered);
     if (following.objects.length === 0 || following.objects.length > round.tieredLeft) return undefined;

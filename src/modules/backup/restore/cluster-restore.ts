@@ -12,7 +12,7 @@ import type {
 import type { RestoreClusterChange } from '../../../broker/cluster/changes/restore-cluster.ts';
 import type { MetadataState } from '../../../broker/cluster/metadata/metadata-state.ts';
 import { encodeMetadataState } from '../../../broker/cluster/metadata/metadata-state-codec.ts';
-import { canPauseRetention, pausedTopics } from '../../../broker/cluster/metadata/paused-retention.ts';
+import { pausedTopics } from '../../../broker/cluster/metadata/paused-retention.ts';
 import type { BackupOrigin } from '../../../broker/cluster/metadata/restored-from.ts';
 import { loadSecurity, NO_SECURITY, ownUsers } from '../../../broker/cluster/metadata/security-state.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
@@ -125,7 +125,7 @@ export class ClusterRestore {
       clusterId: point.clusterId,
       point: point.number,
       startedMs: point.startedMs,
-      isRetentionPaused: canPauseRetention(controller.image),
+      isRetentionPaused: true,
       isEven: isConsistent(point),
       topics: new Set(rows.map(({ topicId }) => topicId)).size,
       partitions: rows.length,

@@ -2,7 +2,6 @@ import type { TopicImage } from '../../../broker/cluster/metadata/metadata-image
 import type { MetadataState } from '../../../broker/cluster/metadata/metadata-state.ts';
 import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
 import { CONFIG_SOURCE, TOPIC_CONFIGS, topicConfigCandidates } from '../../../broker/config/topic-config.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 
 type Defaults = Pick<MetadataState, 'brokerConfigs'>;
 
@@ -32,11 +31,11 @@ export function inheritedConfigs(
 }
 
 /** A restored topic is a new one, and would expire the future timestamps that an older original kept. */
-export function keptFutureTimestamps(
-  { configs, expiresFutureTimestamps }: Pick<TopicImage, 'configs' | 'expiresFutureTimestamps'>,
-  featureLevel: number,
-): { name: string; value: string }[] {
+export function keptFutureTimestamps({
+  configs,
+  expiresFutureTimestamps,
+}: Pick<TopicImage, 'configs' | 'expiresFutureTimestamps'>): { name: string; value: string }[] {
   const name = 'retention.future.timestamps';
   const isAuto = TOPIC_CONFIGS[name].parse(configs.get(name) ?? 'auto') === 'auto';
-  return isAuto && !expiresFutureTimestamps && featureLevel >= LEVEL.futureTimestamps ? [{ name, value: 'keep' }] : [];
+  return isAuto && !expiresFutureTimestamps ? [{ name, value: 'keep' }] : [];
 }

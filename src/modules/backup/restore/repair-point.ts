@@ -5,12 +5,12 @@
 
 import pMap from 'p-map';
 import type { NamedHole } from '../../../admin-api/restore.ts';
+import { hasAt } from '../../../broker/cluster/migrations/earlier-levels.ts';
 import { decodePartitionState } from '../../../broker/partition/partition-checkpoint.ts';
 import type { Outcome } from '../../../broker/partition/transactions/transaction-scan.ts';
 import { crc32c } from '../../../std/crc32c.ts';
 import { createObject } from '../../../std/create-object.ts';
 import type { Environment } from '../../../std/environment.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { asDamage, BackupDamageError, type BackupFolder } from '../../bucket/backup-folder.ts';
 import { packKey } from '../../bucket/backup-keys.ts';
 import {
@@ -63,7 +63,7 @@ export async function repairPoint(
   { environment, isCheck, assumesCommitted }: RepairOptions,
   survivors: Survivors = new Map(),
 ): Promise<RepairedPoint> {
-  const rules = point.featureLevel >= LEVEL.compactionRules2 ? 2 : 1;
+  const rules = hasAt(point.featureLevel, 'secondCompactionRules') ? 2 : 1;
   const beforeGap = assumesCommitted === true ? 'committed' : 'aborted';
   const found = await pMap(point.rows, (row) => examine({ folder, survivors }, row, beforeGap), {
     concurrency: READS_AT_ONCE,

@@ -6,7 +6,6 @@
 import type { TakeOverResult } from '../../../admin-api/restore.ts';
 import type { TakenOverBackup } from '../../../broker/cluster/metadata/ownership-state.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { BackupFolder } from '../../bucket/backup-folder.ts';
 import { becomeOwner, type Owner, readOwner, TakenOverError, timeOf } from '../../bucket/ownership.ts';
 import type { RestoreParts } from './restore-parts.ts';
@@ -22,9 +21,8 @@ export class TakeOver {
     this.#parts = parts;
   }
 
-  /** Rejects with a user-facing error if a third cluster owns the backup, or the feature level is too low. */
+  /** Rejects with a user-facing error if a third cluster owns the backup. */
   async check(folder: BackupFolder, clusterId: string): Promise<void> {
-    this.#checkLevel();
     const owner = await readOwner(folder);
     if (owner === undefined || owner.clusterId === clusterId || this.#isOwn(owner)) return;
     throw new Error(refusalOf(clusterId, owner));
@@ -32,7 +30,6 @@ export class TakeOver {
 
   /** Safe to interrupt and retry. `insteadOf` is a cluster that took over earlier and is lost too. */
   async run(insteadOf?: string): Promise<TakeOverResult> {
-    this.#checkLevel();
     const { image } = this.#parts.controller;
     const { restored, ownership } = image;
     if (restored === undefined) {
@@ -74,12 +71,6 @@ export class TakeOver {
 
   #isOwn({ clusterId }: Pick<Owner, 'clusterId'>): boolean {
     return clusterId === this.#parts.controller.image.clusterId;
-  }
-
-  #checkLevel(): void {
-    const { featureLevel } = this.#parts.controller.image;
-    if (featureLevel >= LEVEL.takeOver) return;
-    throw new Error(needsLevel('Taking over', LEVEL.takeOver, featureLevel));
   }
 }
 

@@ -14,7 +14,6 @@ import type {
 } from '../../../admin-api/restore.ts';
 import type { RestoreTopicChange } from '../../../broker/cluster/changes/restore-topic.ts';
 import { originOf, type TopicImage } from '../../../broker/cluster/metadata/metadata-image.ts';
-import { canPauseRetention } from '../../../broker/cluster/metadata/paused-retention.ts';
 import type { BackupOrigin } from '../../../broker/cluster/metadata/restored-from.ts';
 import type { RestoredTopic } from '../../../broker/cluster/metadata/restored-topic.ts';
 import { newTopicId } from '../../../broker/cluster/metadata/topic-name.ts';
@@ -27,7 +26,7 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from '../../../kafka-protocol/internal-topics.ts';
 import type { Random } from '../../../std/environment.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import { messageOf } from '../../../std/message-of.ts';
 import type { PartitionId } from '../../bucket/backup-keys.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../../bucket/point.ts';
@@ -91,9 +90,6 @@ export class TopicRestore {
   async #start(request: TopicRestoreRequest, isCheck: boolean): Promise<FoundTopic> {
     const { controller, access, environment, log, staysInBucket } = this.#options;
     const { image } = controller;
-    if (image.featureLevel < LEVEL.topicRestore) {
-      throw new Error(needsLevel('Restoring a topic', LEVEL.topicRestore, image.featureLevel));
-    }
     if (isInternalTopic(request.topic)) {
       throw new Error(
         `Topic ${request.topic} is internal: restore the whole cluster, or restore a topic, which brings its committed offsets`,
@@ -113,7 +109,7 @@ export class TopicRestore {
     );
     const configsAdded = [
       ...inheritedConfigs(topic, { captured, own: image }, this.#options.config),
-      ...keptFutureTimestamps(topic, image.featureLevel),
+      ...keptFutureTimestamps(topic),
     ];
     const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
     const restoring = { address, point: found.point, topic: { ...topic, configs }, name, replicationFactor };
@@ -129,7 +125,6 @@ export class TopicRestore {
       address,
       await diskBytes({ ...found, point }, { replicationFactor, staysInBucket }),
     );
-    const isRetentionPaused = canPauseRetention(image);
     const decisionsId = captured.topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
     const consistent = await consistentPointBefore(whole, { topicId: topic.topicId, decisionsId });
     const description: FoundTopic = {
@@ -147,7 +142,7 @@ export class TopicRestore {
       bytes,
       configsLeftOut: leftOut,
       configsAdded,
-      isRetentionPaused,
+      isRetentionPaused: true,
       holes: describeHoles([...lostSchemas, ...holes], captured),
     };
     const planSchemas = (): TopicSchemas =>

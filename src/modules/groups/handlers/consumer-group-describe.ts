@@ -42,8 +42,6 @@ async function describe(
   if (!context.isAllowed(GROUP.describe, groupId)) return failed(GROUP.describe.errorCode);
   const shard = coordinator.shardOf(groupId);
   if (typeof shard === 'number') return failed(shard);
-  const { consumerObstacle } = coordinator;
-  if (consumerObstacle !== undefined) return failed(ErrorCode.UNSUPPORTED_VERSION, consumerObstacle);
   const group = await new Promise<ConsumerGroupDescription | ErrorCode>((done) =>
     shard.describeConsumers(groupId, done),
   );

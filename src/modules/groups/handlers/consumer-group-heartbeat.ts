@@ -30,8 +30,6 @@ export function consumerGroupHeartbeatHandler(coordinator: GroupCoordinator): An
       if (refusal !== undefined) return refusal;
       const shard = coordinator.shardOf(request.groupId);
       if (typeof shard === 'number') return heartbeatError(shard);
-      const { consumerObstacle } = coordinator;
-      if (consumerObstacle !== undefined) return heartbeatError(ErrorCode.UNSUPPORTED_VERSION, consumerObstacle);
       const noRoom = request.memberEpoch === 0 ? coordinator.refuseNewGroup(request.groupId, context) : undefined;
       if (noRoom !== undefined) return heartbeatError(ErrorCode.GROUP_MAX_SIZE_REACHED, noRoom);
       const { clientId, clientHost, principal } = context;

@@ -5,7 +5,6 @@ import type { HandlerTable } from '../../../broker/network/dispatch.ts';
 import { consumerProtocolSubscription, encodeVersioned } from '../../../kafka-protocol/coordinator-records.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../kafka-protocol/internal-topics.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 
 let broker: FakeBroker;
 let handlers: HandlerTable;
@@ -14,7 +13,6 @@ beforeEach(() => {
   broker.addTopic(CONSUMER_OFFSETS_TOPIC, [1]);
   broker.addTopic('t', [1, 1]);
   broker.addTopic('u', [1]);
-  broker.featureLevel = LEVEL.consumerGroups;
   handlers = kafkaHandlers(broker);
 });
 
@@ -157,16 +155,6 @@ describe('ConsumerGroupHeartbeat', () => {
       { groupState: 'Stable', members: [{ memberId, memberType: 1 }] },
       { errorCode: ErrorCode.GROUP_ID_NOT_FOUND },
     ]);
-  });
-
-  test('waits for its feature level', async () => {
-    broker.featureLevel = LEVEL.consumerGroups - 1;
-    const refused = {
-      errorCode: ErrorCode.UNSUPPORTED_VERSION,
-      errorMessage: expect.stringContaining('cluster raise'),
-    };
-    expect(await ask(68, 1, JOIN)).toMatchObject(refused);
-    expect((await ask(69, 1, { groupIds: ['g'] })).groups).toMatchObject([refused]);
   });
 });
 

@@ -28,8 +28,6 @@ export type { PartitionSpec, TableMode };
 export interface RowFormat extends SchemaSettings, Pick<TableSettings, 'mode' | 'declared' | 'partitionSpec'> {
   /** Without it, files are partitioned by the record's timestamp. */
   readonly partitionColumn?: string | undefined;
-  /** Decimal and timestamp columns stay null, because an older broker would drop their values when it merges files. */
-  readonly hasOlderTypesOnly?: boolean;
 }
 
 /** A registered schema, or why it cannot be used. */

@@ -29,7 +29,6 @@ it.each(Object.entries<CatalogHabits>(VENDORS))('exports to a catalog with the h
       partitionSpec,
       commitIntervalMs: INTERVAL_MS,
       isPaused: false,
-      hasNewDefaults: true,
     } as const;
     const lake = new Lake({
       ownership: { clusterId: 'cluster', refusal: () => undefined, predecessor: () => undefined },

@@ -75,9 +75,9 @@ export async function openRecordsTable(
 }
 
 /** The properties that tell a new table from one whose columns must stay as they are. */
-function marksOf(mode: TableMode, { hasDebeziumTypes, hasNewDefaults }: TableSettings): Record<string, string> {
-  if (mode === 'json' && hasNewDefaults) return { [REPLACE_PROPERTY]: 'true' };
-  return mode === 'schema' && (hasDebeziumTypes ?? hasNewDefaults) ? { [DEBEZIUM_PROPERTY]: 'true' } : {};
+function marksOf(mode: TableMode, { hasDebeziumTypes }: TableSettings): Record<string, string> {
+  if (mode === 'json') return { [REPLACE_PROPERTY]: 'true' };
+  return mode === 'schema' && hasDebeziumTypes !== false ? { [DEBEZIUM_PROPERTY]: 'true' } : {};
 }
 
 /** A table keeps the mode that it was created with. */

@@ -28,7 +28,7 @@ function setUp(configs: Record<string, string> = {}, { hasRegistry = true } = {}
   const records: { key: Uint8Array | null; value: Uint8Array | null }[] = [];
   const versions: VersionJson[] = [];
   const all = new Map(Object.entries({ 'iceberg.mode': 'schema', ...configs }));
-  const cluster = { hasNewDefaults: true };
+  const cluster: { hasDebeziumTypes?: boolean } = {};
   const registry = new RegistryClient(async ({ path }) => {
     const [, kind, subject, id, version] = path.split('?')[0]!.split('/');
     const own = versions.filter((each) => each.subject === subject);
@@ -194,9 +194,9 @@ test.each([true, false])(
     const at = '1970-01-01T00:00:01Z';
     const value = withFraming(register(schema), avro(schema, { at, rate: { scale: 4, value: Buffer.of(0x30, 0x39) } }));
     const row = isNew ? { at: 1e6, rate: '1.2345' } : { at, rate: { scale: 4 } };
-    cluster.hasNewDefaults = isNew;
+    if (!isNew) cluster.hasDebeziumTypes = false;
     expect(await send(value)).toMatchObject(row);
-    cluster.hasNewDefaults = true;
+    delete cluster.hasDebeziumTypes;
     await set('iceberg.partition.spec', 'none');
     expect(await send(value)).toMatchObject(row);
     await set('iceberg.debezium.types', 'true');

@@ -12,7 +12,7 @@ export interface PartitionPosition {
   readonly logStartOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
-  /** The leader epoch, or -1 if the leader runs an older version. */
+  /** The leader epoch. */
   readonly epoch: number;
   /** Records below it have been exported. Undefined if none ever were. */
   readonly exportedOffset?: number | undefined;

@@ -16,12 +16,11 @@ const RETENTION_USED = 0.75;
 
 export function* retentionFindings(shares: readonly SharePartition[]): Generator<Finding> {
   for (const { first, about } of byGroup(shares.filter(isNearRetention))) {
-    const time = first.host.hasLeases() ? 'retention.ms plus retention.unfinished.ms' : 'retention.ms';
     yield {
       code: 'queue-near-retention',
       severity: 'warning',
       ...about('has unprocessed records that retention will soon delete'),
-      cause: `They have reached ${100 * RETENTION_USED}% of the topic's retention.bytes, or of its ${time}`,
+      cause: `They have reached ${100 * RETENTION_USED}% of the topic's retention.bytes, or of its retention.ms plus retention.unfinished.ms`,
       consequence: 'Deleted records are never delivered, and get no dead letters',
       ...adviseKeeping(
         `${wayToSpeedUp(first)}, delete the group if it is no longer used, or keep the records longer`,
@@ -70,7 +69,7 @@ export function* unreadJobFindings(logs: readonly Partition[], nowMs: number): G
     consequence: 'Deleted records are never delivered, and get no dead letters',
     ...advise(
       'Start a worker, or keep the records longer. If the topic is not a queue, set retention.unfinished.ms=0 instead',
-      commandToKeep(near[0]!, undefined, 'retention.unfinished.ms'),
+      commandToKeep(near[0]!, undefined),
     ),
   };
 }
@@ -81,15 +80,15 @@ function isNearRetention({ host: { log, state, stampMs }, scheduler }: SharePart
   return Math.max(oldest, log.logStartOffset) < log.retention.startAt(state, RETENTION_USED, stampMs());
 }
 
-function adviseKeeping(text: string, { host: { log, state, hasLeases } }: SharePartition): Advice {
-  return advise(text, commandToKeep(log, state, hasLeases() ? 'retention.unfinished.ms' : 'retention.ms'));
+function adviseKeeping(text: string, { host: { log, state } }: SharePartition): Advice {
+  return advise(text, commandToKeep(log, state));
 }
 
 /** A limit that the jobs do not have yet would be one more way to lose them. */
-function commandToKeep({ topic, retention }: Partition, group: ShareState | undefined, timeConfig: string): string {
+function commandToKeep({ topic, retention }: Partition, group: ShareState | undefined): string {
   const { retentionMs, retentionBytes } = retention.limitsFor(group);
   const changes = [
-    ...(retentionMs >= 0 ? [`${timeConfig}=MS`] : []),
+    ...(retentionMs >= 0 ? ['retention.unfinished.ms=MS'] : []),
     ...(retentionBytes >= 0 ? ['retention.bytes=BYTES'] : []),
   ];
   return flotillaCommand('topics', 'alter', { operand: topic }, ...changes);

@@ -50,13 +50,8 @@ async function handle(services: JobsServices, request: JobsRequest, context: Req
   const problem = problemOf(request);
   if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem };
   const { featureLevel, topics } = cluster.image;
-  const level = action === 'copy' || action === 'reopen' ? LEVEL.copiedLetters : LEVEL.deadJobs;
-  if (featureLevel < level) {
-    const errorMessage = needsLevel(
-      level === LEVEL.deadJobs ? 'Access to single jobs' : 'A resend',
-      level,
-      featureLevel,
-    );
+  if ((action === 'copy' || action === 'reopen') && featureLevel < LEVEL.copiedLetters) {
+    const errorMessage = needsLevel('A resend', LEVEL.copiedLetters, featureLevel);
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage };
   }
   const topicId = topics.get(request.topic)?.topicId;

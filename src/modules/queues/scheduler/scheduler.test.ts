@@ -174,7 +174,6 @@ class Queue {
       onBlockMismatch: () => expect.unreachable('A block differs from the log'),
       waitingMax: () => this.#waitingMax,
       lookahead: () => Math.min(this.#waitingMax, 10_000),
-      hasLeases: () => true,
       addTrait: () => expect.unreachable('A topic with delays needs no trait'),
       configs: () => this.configs as never,
       metadataIndex: () => 0,

@@ -21,7 +21,6 @@ import {
   type SchedulesResponse,
   schedulesApi,
 } from '../../../kafka-protocol/schedules-api.ts';
-import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { LedSchedules } from './led-schedules.ts';
 import { tickAfter } from './next-tick.ts';
 import { timingProblem } from './timing-problem.ts';
@@ -78,12 +77,8 @@ async function handle(
 }
 
 async function set(services: Services, log: Partition, definition: ScheduleDefinition): Promise<SchedulesResponse> {
-  const { cluster, schedules, recordRefusal } = services;
-  const { featureLevel } = cluster.image;
+  const { schedules, recordRefusal } = services;
   const { nowMs } = schedules;
-  // Clients check the level first, so this broker's metadata is outdated.
-  if (featureLevel < LEVEL.schedules)
-    return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER, needsLevel('A schedule', LEVEL.schedules, featureLevel));
   if (!Number.isFinite(nowMs)) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER, "The other brokers' time is unknown");
   const refusal = recordRefusal();
   if (refusal !== undefined) return failed(ErrorCode.POLICY_VIOLATION, refusal);

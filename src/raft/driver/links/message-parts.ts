@@ -1,12 +1,4 @@
-/**
- * Splits large peer messages into parts, which are sent in order on one channel and reassembled before decoding. Whole
- * messages may pass between them. The peer needs feature level {@link LEVEL.largeEntries}.
- *
- *   part := version:u8 (2) offset total bytes      offset: position in the message; total: length of the message
- */
-
-import { LEVEL } from '../../../std/feature-level.ts';
-import { type LinkInfo, MESSAGE_BYTES_MAX, type Transport } from '../../transport.ts';
+import { MESSAGE_BYTES_MAX, type Transport } from '../../transport.ts';
 import type { RaftDriverConfig } from '../raft-driver-config.ts';
 import { WireError, WireReader, WireWriter } from './wire.ts';
 
@@ -25,23 +17,14 @@ export interface MessageSizes {
   readonly partBytes: number;
 }
 
-export function messageSizes({ featureLevel }: LinkInfo, { transport, config }: SizeLimits): MessageSizes {
+export function messageSizes({ transport, config }: SizeLimits): MessageSizes {
   const frameBytesMax = transport.messageBytesMax ?? MESSAGE_BYTES_MAX;
-  if (featureLevel < LEVEL.largeEntries) {
-    return { messageBytesMax: frameBytesMax, partBytes: Number.POSITIVE_INFINITY };
-  }
   return { messageBytesMax: largestMessageBytes(config), partBytes: frameBytesMax / 16 };
 }
 
 /** An entry of the maximum size may be added to a message that is almost full. */
 export function largestMessageBytes(config: RaftDriverConfig): number {
   return config.appendMessageBytes + config.entryBytesMax + MESSAGE_OVERHEAD_BYTES_MAX;
-}
-
-/** The largest entry payload below {@link LEVEL.largeEntries}, where a message cannot be split. */
-export function wholeEntryBytesMax({ transport, config }: SizeLimits): number {
-  const frameBytesMax = transport.messageBytesMax ?? MESSAGE_BYTES_MAX;
-  return Math.min(config.releasedEntryBytesMax, frameBytesMax - config.appendMessageBytes - MESSAGE_OVERHEAD_BYTES_MAX);
 }
 
 /** Splits a message only if it exceeds twice `partBytes`. A part is never split again. */

@@ -138,10 +138,10 @@ const ITEM = {
   catchUpAbort: 27,
 } as const;
 
-/** {@link Health} and padding are encoded as responses with ids that no request has, which older brokers ignore. */
+/** {@link Health} and padding are encoded as responses with ids that no request has. */
 const HEALTH_ID = 0;
 const PADDING_ID = 2 ** 48;
-/** Receipts are requested like an unknown service, by window. So an older broker's rejection serves as its receipt. */
+/** Receipts are requested like an unknown service, by window. */
 const RECEIPT_IDS: readonly number[] = [PADDING_ID + 1, PADDING_ID + 2, PADDING_ID + 3];
 
 /** Minimum encoded sizes, which bound the counts that a message can claim. */

@@ -136,7 +136,7 @@ export class Peer implements AppendTarget {
     return this.live && !this.stalled;
   }
 
-  /** How long it makes a write wait. Older brokers report only their flush wait. */
+  /** How long it makes a write wait. */
   get delayMs(): number {
     return Math.max(this.health.delayMs, this.flushWaitMs);
   }

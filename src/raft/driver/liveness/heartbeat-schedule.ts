@@ -4,7 +4,6 @@
  * the cluster. They are told so first, and extend their timeout by as much.
  */
 import type { BrokerId } from '../../../std/brands.ts';
-import { LEVEL } from '../../../std/feature-level.ts';
 import { allVoters, isVoter } from '../../core/membership.ts';
 import type { DriverContext } from '../driver-context.ts';
 import type { Peer } from '../links/peer.ts';
@@ -69,8 +68,7 @@ export class HeartbeatSchedule {
   }
 
   #mayWait({ brokerId, link }: Peer): boolean {
-    // An older broker would close the link on an item that it does not know.
-    if ((link?.featureLevel ?? 0) < LEVEL.hosts) return false;
+    if (link === undefined) return false;
     this.#fellowVoters ??= this.#findFellowVoters();
     return !this.#fellowVoters.has(brokerId);
   }

@@ -77,7 +77,7 @@ export class Liveness {
     peer.isDown = false;
     peer.clientAddresses = link.clientAddresses;
     peer.heardDelayMs = 0;
-    peer.sizes = messageSizes(link, this.#context);
+    peer.sizes = messageSizes(this.#context);
     peer.lastHeardMs = this.#context.nowMs;
     peer.channelHeardMs.fill(this.#context.nowMs);
     if (link.session !== peer.session) {

@@ -1,6 +1,5 @@
 /** Decides whether a broker had to name a gateway, from its metadata and never from its response. */
 import { EXEMPT_CLIENT_IDS } from '../../../../src/broker/config/gateway-properties.ts';
-import { LEVEL } from '../../../../src/std/feature-level.ts';
 import { imageOf } from '../node-image.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
 
@@ -9,7 +8,7 @@ export function watchPromise(node: SimulatedNode, clientId: string): () => boole
   const look = () => {
     const image = imageOf(node);
     const configs = image?.brokerConfigs.get('');
-    const isOn = (image?.featureLevel ?? 0) >= LEVEL.gateway;
+    const isOn = image !== undefined;
     return { configs, starts: node.starts, isOn: isOn && !isExempt(configs?.get(EXEMPT_CLIENT_IDS) ?? '', clientId) };
   };
   const before = look();

@@ -1,10 +1,5 @@
-/**
- * A follower serves the consumers of its rack. It must learn of each commit at once, must not reset a consumer that is
- * ahead of it, and must not get consumers while it runs an older version.
- */
-import { LEVEL } from '../../../../src/std/feature-level.ts';
 import { Violation } from '../../raft-oracle.ts';
-import { RackStage, STEP_MS } from './rack-stage.ts';
+import { RackStage } from './rack-stage.ts';
 
 const TOPIC = 'topic';
 /** A few messages and a flush. A commit that waits for more entries to travel with takes 50 ms. */
@@ -13,25 +8,12 @@ const DELAY_MS_MAX = 25;
 export async function laggingRack(seed: number): Promise<void> {
   const stage = new RackStage(seed);
   const { cluster, follower } = stage;
-  const { time, nodes } = cluster;
-  for (const node of nodes) node.highestFeatureLevel = LEVEL.consumerGroups - 1;
-  const upgrade = async (node: typeof follower): Promise<void> => {
-    await cluster.step(node.stop());
-    node.highestFeatureLevel = LEVEL.consumerGroups;
-    node.start();
-    await cluster.until(() => node.state === 'running', STEP_MS, 'A broker does not start');
-  };
+  const { time } = cluster;
   await cluster.form();
-  await upgrade(stage.leader);
   await stage.createTopic(TOPIC);
-  const { consumer, cursors } = stage.poll([stage.cursor(TOPIC)], {}, 20);
+  const { cursors } = stage.poll([stage.cursor(TOPIC)], {}, 20);
   await stage.expectRead(TOPIC, cursors, 'A consumer gets no records');
-  await time.runFor(100);
-  if (consumer.counts.redirects > 0) throw new Violation('A consumer is sent to a follower of an older version');
-
-  await upgrade(follower);
   await time.runFor(1_000);
-  await stage.expectRead(TOPIC, cursors, 'A consumer gets no records after an upgrade');
   await stage.expectAtFollower(TOPIC, cursors);
   for (let record = 0; record < 3; record++) {
     await time.runFor(100);

@@ -1,13 +1,14 @@
 /** Job ids through failovers, late requests, moves, a recovery and a restore. */
 
 import { movePartitions } from '../../../../src/client/admin/move-partitions.ts';
+import { OWN_BROKERS } from '../../../../src/client/feature-level.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { encodeIdClaims } from '../../../../src/kafka-protocol/id-claims.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
 import { openQueueOn } from '../../../../src/queue/open-queue.ts';
 import type { OpenQueue, StoredJob } from '../../../../src/queue/queue.d.cts';
-import { LEVEL } from '../../../../src/std/feature-level.ts';
+import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
 import { WorkerProcess } from '../../cluster/queues/worker-process.ts';
 import { formBackedUpCluster } from '../backed-up-stage.ts';
 import { clientOf, expectSame, recoverAll, valuesIn } from '../recovery/recovery-stage.ts';
@@ -85,13 +86,13 @@ async function lateBatchWithTakenId(seed: number): Promise<void> {
 
 async function idsOnOlderCluster(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
-  for (const node of cluster.nodes) node.highestFeatureLevel = LEVEL.jobIds - 1;
+  for (const node of cluster.nodes) node.highestFeatureLevel = FLOOR_LEVEL - 1;
   await QueueStage.form(cluster);
   const { add, setSchedule } = await openJobs(cluster);
   await cluster.step(add({ value: 'plain' }));
   for (const call of [() => add({ id: 'a', value: 'a' }), () => setSchedule({ id: 'a', everyMs: HOUR_MS })]) {
     const message = await cluster.step(call().then(String, (error: Error) => error.message));
-    expectSame(`The level in "${message}"`, message.includes(`feature level ${LEVEL.jobIds}`), true);
+    expectSame(`The version in "${message}"`, message.includes(OWN_BROKERS), true);
   }
   expectSame('The jobs', await valuesIn(cluster, JOBS), ['plain']);
 }

@@ -117,12 +117,10 @@ it('merges a file that feature level 11 wrote', () => {
   ]);
 });
 
-it("fills another engine's decimal and timestamp columns only when every broker can merge them", () => {
+it("fills another engine's decimal and timestamp columns", () => {
   const table = new JsonTable({ v: 'decimal(9, 2)', at: 'timestamp' });
   const value = '{"v":1.5,"at":"1970-01-01T00:00:01"}';
   expect(table.cells(value)).toEqual({ v: 150, at: 1e6 });
-  table.format = { hasOlderTypesOnly: true };
-  expect(table.cells(value)).toEqual({ _kafka_rest: value });
 });
 
 it.each([

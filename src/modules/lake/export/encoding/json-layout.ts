@@ -54,7 +54,7 @@ export function suffixOf({ type }: DeclaredColumn): string {
   return `__${type.split('(')[0]}`;
 }
 
-type LayoutOptions = Pick<EncodeTask, 'schema' | 'origins' | 'declared' | 'hasOlderTypesOnly'>;
+type LayoutOptions = Pick<EncodeTask, 'schema' | 'origins' | 'declared'>;
 
 export class JsonLayout {
   readonly schema: TableSchema;
@@ -73,16 +73,13 @@ export class JsonLayout {
   readonly targets = new Map<string, Target>();
 
   /** `firstLeaf` is the index of the first leaf after the record's own columns. */
-  constructor(
-    { schema, origins = NO_ORIGINS, declared = [], hasOlderTypesOnly = false }: LayoutOptions,
-    firstLeaf = 0,
-  ) {
+  constructor({ schema, origins = NO_ORIGINS, declared = [] }: LayoutOptions, firstLeaf = 0) {
     this.schema = schema;
     this.origins = origins;
     const ofRecords = recordColumnNames('json');
     for (const column of schema.fields.filter(({ name }) => !ofRecords.includes(name))) {
       const { id, name, type } = column;
-      const target = this.#add(column, firstLeaf, hasOlderTypesOnly);
+      const target = this.#add(column, firstLeaf);
       const field = origins.fields.get(id);
       if (field !== undefined) this.#routeOf(field).targets.push(target);
       else if (name === REST.name && type === REST.type) this.rest = target;
@@ -120,11 +117,10 @@ export class JsonLayout {
     });
   }
 
-  #add(field: Field, firstLeaf: number, hasOlderTypesOnly: boolean): Target {
+  #add(field: Field, firstLeaf: number): Target {
     const column = columnOf(field);
     const decimal = decimalOf(field.type);
-    const isTooNew = hasOlderTypesOnly && (decimal !== undefined || field.type === 'timestamp');
-    const isWritable = column !== undefined && !isTooNew && !isNested(column) && column.type !== 'binary';
+    const isWritable = column !== undefined && !isNested(column) && column.type !== 'binary';
     const leaf = isWritable ? firstLeaf + this.columns.push(column) - 1 : -1;
     const target = {
       id: field.id,
