@@ -76,7 +76,7 @@ export class DeployedWorker {
     this.#oracle.check(name, offset, (ledger) => (lease.hasRun ? 'runs twice under one lease' : ledger.run(offset)));
     if (this.#mustKeepKeys && lease !== found)
       this.#oracle.check(name, offset, () => 'starts after its lease has ended');
-    if (lease === found) this.#oracle.check(name, offset, () => this.#oracle.limitChecks?.start(lease.atMs));
+    if (lease === found) this.#oracle.check(name, offset, () => this.#oracle.limitChecks?.startLeased(lease.atMs));
     Object.assign(lease, { hasRun: true, holder: process, signal });
     try {
       await this.#work(process);

@@ -30,6 +30,8 @@ export class LimitChecks {
   readonly #leases = new Map<string, number>();
   #firstLeaseMs: number | undefined;
   #pausedSinceMs: number | undefined;
+  /** The first time in this pause at which no leader had an entry on its way. */
+  #drainedSinceMs: number | undefined;
 
   constructor(options: LimitChecksOptions) {
     this.#options = options;
@@ -41,8 +43,9 @@ export class LimitChecks {
 
   /** To be called now and then while the group is paused. A broker that is cut off may not know of that. */
   notePause(): void {
-    if (!this.#isPausedEverywhere) this.#pausedSinceMs = undefined;
-    else if (this.#pausedSinceMs === undefined) {
+    if (!this.#isPausedEverywhere) return this.noteResume();
+    if (this.#isDrained) this.#drainedSinceMs ??= this.nowMs;
+    if (this.#pausedSinceMs === undefined) {
       this.#pausedSinceMs = this.nowMs;
       this.coverage['queues.pauses']++;
     }
@@ -50,15 +53,24 @@ export class LimitChecks {
 
   noteResume(): void {
     this.#pausedSinceMs = undefined;
+    this.#drainedSinceMs = undefined;
   }
 
   /** A member has got a record that was acquired no earlier than `fromMs`. */
   start(fromMs: number): string | undefined {
+    return this.#start(fromMs, this.#pausedSinceMs);
+  }
+
+  /** A worker has got a record whose lease was applied at `atMs`. It may have been proposed before the pause. */
+  startLeased(atMs: number): string | undefined {
+    return this.#start(atMs, this.#drainedSinceMs);
+  }
+
+  #start(fromMs: number, forbiddenSinceMs = Number.POSITIVE_INFINITY): string | undefined {
     const { limits, hasSteadyClocks } = this.#options;
     if (this.isOver) return undefined;
     this.coverage['queues.limitedStarts']++;
-    if (fromMs > (this.#pausedSinceMs ?? Number.POSITIVE_INFINITY) && this.#isPausedEverywhere)
-      return 'is delivered to a paused group';
+    if (fromMs > forbiddenSinceMs && this.#isPausedEverywhere) return 'is delivered to a paused group';
     const periodMs = INTERVAL_SHARE * limits.intervalMs;
     this.#startsFromMs = [...this.#startsFromMs, fromMs].filter((atMs) => atMs > this.nowMs - periodMs);
     const isTooFast = hasSteadyClocks && limits.rateMax > 0 && this.#startsFromMs.length > limits.rateMax;
@@ -82,6 +94,11 @@ export class LimitChecks {
     const fastestRate = Math.max(...nodes.map(({ clock }) => clock.rate));
     const mayBeForgotten = (this.nowMs - this.#firstLeaseMs!) * fastestRate > SILENCE_MS;
     return mayBeForgotten ? undefined : `The share group has ${leases} leases, with a limit of ${limits.concurrency}`;
+  }
+
+  get #isDrained(): boolean {
+    const groups = this.#options.nodes.flatMap(({ driver }) => [...(driver?.all() ?? [])]);
+    return groups.every(({ role, lastIndex, appliedIndex }) => role !== 'leader' || appliedIndex === lastIndex);
   }
 
   get #isPausedEverywhere(): boolean {
