@@ -4,6 +4,8 @@
  * A permit counts against both limits from its grant until its leader reports what became of it. A start then counts
  * against the rate for a whole interval. So the ledger may count too much, but never too little.
  */
+
+import { assert } from '../../../../std/assert.ts';
 import type { BrokerId } from '../../../../std/brands.ts';
 import type { LedgerRow, StoredLedger } from '../../../groups/share/stored-ledger.ts';
 import { keyOf } from '../../share-sessions.ts';
@@ -46,9 +48,13 @@ export class Ledger {
 
     this.#line.enter(broker, slots, new Map(current.map((report) => [keyOf(report), report.wanted])), nowMs);
     const room = this.#room(situation);
-    const { taken, nudged } = this.#line.serve(broker, Math.min(room.rate, room.concurrency), nowMs);
+    let left = Math.min(room.rate, room.concurrency);
+    const { taken, nudged } = this.#line.serve(broker, left, nowMs);
     for (const [key, count] of taken) {
-      const entry = this.#rows.get(key)!;
+      const entry = this.#rows.get(key);
+      assert(entry !== undefined, 'Permits go only to a partition that has reported');
+      left -= count;
+      assert(count > 0 && left >= 0, 'A grant stays within both limits of its group');
       entry.row = { ...entry.row, held: entry.row.held + count };
       this.version++;
     }
