@@ -49,11 +49,9 @@ test('a released bucket moves into lists under load and kills, and every record 
   const oldPoint: number = JSON.parse(await cluster.cli('backup', 'now', '--json')).point.number;
   const oldBytes = pointBytes();
 
-  for (const id of cluster.ids) {
-    await cluster.broker(id).end('SIGTERM');
-    await cluster.start([id]);
-  }
+  await cluster.endAll('SIGTERM');
   expect(keysWith('/list')).toEqual([]);
+  await cluster.start();
   await expect.poll(() => cluster.cli('cluster', 'raise'), PATIENTLY).toContain(`${HIGHEST_FEATURE_LEVEL}`);
   for (const id of cluster.ids) {
     await cluster.broker(id).end('SIGKILL');

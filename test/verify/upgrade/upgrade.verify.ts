@@ -195,7 +195,7 @@ test('an upgrade from the latest release and a rollback lose nothing', { timeout
   await expectServing(newer);
   await expectExported();
 
-  await follow(page.replace(/flotilla-[\d.]+tgz/g, basename(older)), 'Roll back');
+  await follow(page.replace('flotilla-PREVIOUS.tgz', basename(older)), 'Roll back');
   await expectServing(older);
   await expectExported();
 
