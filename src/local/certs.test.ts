@@ -31,6 +31,8 @@ it('issues broker certificates with host names, and client certificates without'
 
 it.each([
   [['one:9092'], ['alice'], 'Leave ports out'],
+  [['10.0.0.256'], ['alice'], 'neither a host name nor an IP address'],
+  [['*.example.com'], ['alice'], 'no wildcard'],
   [['one,'], ['alice'], 'neither a host name'],
   [['one'], ['../alice'], '--client'],
 ])('rejects %s with %s, and writes nothing', async (brokers, clients, words) => {

@@ -36,8 +36,13 @@ export async function makeCerts(options: CertsOptions): Promise<string> {
 }
 
 function refuseNames(hosts: readonly string[], clients: readonly string[]): void {
-  const host = hosts.find((name) => isIP(name) === 0 && !HOST_NAME.test(name));
-  if (host !== undefined) throw new ClusterError(`"${host}" is neither a host name nor an IP address. Leave ports out`);
+  const host = hosts.find((name) => isIP(name) === 0 && (!HOST_NAME.test(name) || /^[\d.]+$/.test(name)));
+  if (host !== undefined) {
+    const advice = host.includes(':')
+      ? 'Leave ports out'
+      : 'A name has no wildcard, and takes its xn-- form if it is not ASCII';
+    throw new ClusterError(`"${host}" is neither a host name nor an IP address. ${advice}`);
+  }
   const client = clients.find((name) => !USER_NAME.test(name));
   if (client !== undefined) throw new ClusterError(`--client "${client}": use letters, digits and _ . @ -`);
 }

@@ -2,6 +2,7 @@
 
 import { refuseStore } from '../broker/cluster/membership/store-policy.ts';
 import { MetadataStateMachine } from '../broker/cluster/metadata/metadata-state-machine.ts';
+import { handshakeObstacle } from '../broker/cluster/migrations/floor-obstacle.ts';
 import { ClusterTime } from '../broker/cluster/time/cluster-time.ts';
 import { ClusterObserver } from '../broker/events/cluster-observer.ts';
 import { EventLog } from '../broker/events/event-log.ts';
@@ -56,7 +57,11 @@ export function createReplicas(
     timers,
     random,
     log,
-    acceptPeer: (peer) => refuseStore(stateMachine, peer, (broker) => driver.liveStoreOf(broker)),
+    acceptPeer: (peer) => {
+      const obstacle = handshakeObstacle(stateMachine, peer, id);
+      if (obstacle !== undefined) fail(new StoreError(obstacle));
+      return refuseStore(stateMachine, peer, (broker) => driver.liveStoreOf(broker));
+    },
     refuseRollback: (peer) => walMarker.refuseRollback(peer),
     ownStoreIsStale: (reason) => {
       membership.condemn(reason).then(() => fail(new StoreError(refusedStoreMessage(reason), 'replace')), fail);

@@ -5,12 +5,12 @@ const RAISED = { harness: 'story', story: 'raisedToFloor' } as const;
 
 export const FLOOR_CANARIES: readonly Canary[] = [
   {
-    name: 'linked-below-floor',
-    bug: 'A broker links to one that cannot read its commands',
+    name: 'older-brokers-pass-for-offline',
+    bug: 'A new broker goes on beside ones that it rejects, and doctor suggests giving up their data',
     ...RAISED,
-    file: 'src/broker/cluster/membership/store-policy.ts',
-    find: 'peer.featureLevel < floorLevel',
-    replace: 'false',
+    file: 'src/broker/cluster/migrations/floor-obstacle.ts',
+    find: 'peer.featureLevel >= floorLevel',
+    replace: 'true',
   },
   {
     name: 'leader-ready-below-floor',
@@ -23,7 +23,8 @@ export const FLOOR_CANARIES: readonly Canary[] = [
   {
     name: 'floor-never-asked-for',
     bug: 'A cluster below the floor waits for a change that no client can request',
-    ...RAISED,
+    harness: 'story',
+    story: 'emptyBelowFloor',
     file: 'src/broker/cluster/migrations/floor.ts',
     find: 'await controller.changes.execute(change, TIMEOUT_MS);',
     replace: '',

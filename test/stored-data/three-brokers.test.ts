@@ -27,6 +27,7 @@ test('a quorum with the lagging broker raises the level, and the broker that was
   await Promise.all([1, 3].map((id) => cluster.untilReady(id)));
   expect(await flotillaJson(running, 'cluster', 'status')).toMatchObject({ featureLevel: FLOOR_LEVEL });
   expect(await readData(kafka)).toEqual(known('late'));
+  expect(cluster.lines).toContainEqual(expect.stringContaining(`raised from 16 to ${FLOOR_LEVEL}`));
 
   await cluster.startBroker(2);
   await cluster.untilReady(2);

@@ -208,7 +208,7 @@ export class ClusterServices {
       handover.task,
       clusterClock.task,
       founder,
-      floorTask({ brokerId, raft, stateMachine, controller: this.controller, timers, fail }),
+      floorTask({ brokerId, raft, stateMachine, controller: this.controller, timers, log: options.log, fail }),
     ];
     let brokers = stateMachine.image.brokers;
     let topics = stateMachine.image.topics;

@@ -57,8 +57,8 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
   if (level < FLOOR_LEVEL) {
     const step =
       highest >= FLOOR_LEVEL
-        ? 'Run flotilla cluster raise first'
-        : `The brokers do not support it, so stop them all, install version ${VERSION}, and start them`;
+        ? 'Run flotilla cluster raise first. Or stop all brokers, and start them with the new version'
+        : `The brokers do not support it, so stop them all, install the new version, and start them`;
     throw new Error(
       `The cluster is at feature level ${level}, but a rolling upgrade needs ${FLOOR_LEVEL}. ${step}. The changelog says what that level turns on`,
     );

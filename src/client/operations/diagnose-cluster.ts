@@ -4,7 +4,7 @@
  */
 
 import type { Finding } from '../../admin-api/finding.ts';
-import { advise, bySeverity, hasTrait } from '../../admin-api/finding.ts';
+import { bySeverity, hasTrait } from '../../admin-api/finding.ts';
 import { formatEndpoint } from '../../std/format-endpoint.ts';
 import { sleep } from '../../std/sleep.ts';
 import { isFinalError, type KafkaClient } from '../kafka-client.ts';
@@ -135,6 +135,6 @@ function unexamined({ id }: Visit): Finding {
     problem: `Broker ${id} responds, but cannot report its problems`,
     cause: 'It runs an older version, or is not a Flotilla broker',
     consequence: 'Its problems are missing from this report',
-    ...advise('Upgrade it', 'flotilla upgrade'),
+    remedy: 'Stop all brokers of older versions, and start them with this one. The changelog says what to check first',
   };
 }

@@ -9,22 +9,30 @@ import { StoryCluster } from './story-cluster.ts';
 const OLD_LEVEL = 15;
 const SETTLE_MS = 5_000;
 
-/** One upgraded broker changes nothing. Two are a quorum, also if one of them lags and their power fails. */
+/** One upgraded broker stops. Two are a quorum, also if one of them lags and their power fails. */
 export async function raisedToFloor(seed: number): Promise<void> {
   const cluster = await oldCluster(seed);
-  const { time, random } = cluster;
+  const { random } = cluster;
   const [first, second, third] = cluster.nodes as [SimulatedNode, SimulatedNode, SimulatedNode];
+  await cluster.createTopic(TOPIC);
   const written = await write(cluster, 'all', 3);
   await cluster.step(first.stop());
   written.push(...(await write(cluster, 'missed', 3)));
 
+  const reasons: string[] = [];
+  cluster.onFailed = (node, error) => {
+    reasons.push(`${error}`);
+    node.crash(random, false);
+    return node === first;
+  };
   upgrade(first);
-  await time.runFor(SETTLE_MS);
-  expectSame('The links to older brokers', first.driver!.featureLevelOf(second.driver!.brokerId), undefined);
-  expectSame('The levels beside one new broker', levels(cluster), [OLD_LEVEL, OLD_LEVEL, OLD_LEVEL]);
+  await cluster.until(() => reasons.length > 0, STEP_MS, 'A new broker goes on beside older ones');
+  expectSame(`The step in "${reasons[0]}"`, reasons[0]!.includes('stop all brokers'), true);
+  written.push(...(await write(cluster, 'meanwhile', 1)));
 
   await cluster.step(Promise.all([second.stop(), third.stop()]));
-  upgrade(second);
+  cluster.onFailed = () => false;
+  for (const node of [first, second]) upgrade(node);
   let wasEarly = false;
   const isRaised = (): boolean => {
     wasEarly ||= [first, second].some((node) => levelOf(node) < FLOOR_LEVEL && cluster.replicaOf(node, TOPIC)?.isReady);
@@ -46,6 +54,7 @@ export async function recoveredBelowFloor(seed: number): Promise<void> {
   const cluster = await oldCluster(seed);
   const { nodes, time, random } = cluster;
   cluster.ignoreHistory();
+  await cluster.createTopic(TOPIC);
   const written = await write(cluster, 'order', 3);
   await time.runFor(SETTLE_MS);
   await cluster.step(Promise.all(nodes.map((node) => node.stop())));
@@ -58,11 +67,19 @@ export async function recoveredBelowFloor(seed: number): Promise<void> {
   expectSame('The records', await valuesIn(cluster), written);
 }
 
+/** Without a topic, the brokers make no change of their own that would cause the raise. */
+export async function emptyBelowFloor(seed: number): Promise<void> {
+  const cluster = await oldCluster(seed);
+  await cluster.step(Promise.all(cluster.nodes.map((node) => node.stop())));
+  for (const node of cluster.nodes) upgrade(node);
+  const isRaised = (): boolean => cluster.nodes.every((node) => levelOf(node) === FLOOR_LEVEL);
+  await cluster.until(isRaised, STEP_MS, 'An empty cluster stays below the floor');
+}
+
 async function oldCluster(seed: number): Promise<StoryCluster> {
   const cluster = new StoryCluster(seed);
   for (const node of cluster.nodes) node.highestFeatureLevel = OLD_LEVEL;
   await cluster.form();
-  await cluster.createTopic(TOPIC);
   return cluster;
 }
 
@@ -73,8 +90,4 @@ function upgrade(node: SimulatedNode): void {
 
 function levelOf(node: SimulatedNode): number {
   return imageOf(node)?.featureLevel ?? 0;
-}
-
-function levels({ nodes }: StoryCluster): number[] {
-  return nodes.map(levelOf);
 }

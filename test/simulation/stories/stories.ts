@@ -28,7 +28,7 @@ import { evictedProducers } from './evicted-producers.ts';
 import { expiredNeighbour } from './expired-neighbour.ts';
 import { FETCH_STORIES } from './fetch/fetch-stories.ts';
 import { firstPointOfTopic } from './first-point-of-topic.ts';
-import { raisedToFloor, recoveredBelowFloor } from './floor.ts';
+import { emptyBelowFloor, raisedToFloor, recoveredBelowFloor } from './floor.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { futureTimestamps, tieredFutureTimestamp } from './future-timestamps.ts';
 import { GROUP_STORIES } from './groups/group-stories.ts';
@@ -189,6 +189,7 @@ export const STORIES = {
   fullVolume,
   futureTimestamps,
   raisedToFloor,
+  emptyBelowFloor,
   recoveredBelowFloor,
   tieredFutureTimestamp,
   gatewayFaults,

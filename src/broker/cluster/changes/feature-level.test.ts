@@ -89,6 +89,8 @@ describe('The feature level', () => {
     const { stateMachine } = (await FakeMetadataCluster.start()).broker(1);
     const peer = { brokerId: brokerId(4), storeId: 'store-4', featureLevel: OLD };
     expect(refuseStore(stateMachine, peer, () => undefined)).toContain('needs a newer version');
+    const unraised = { image: stateMachine.image.with({ featureLevel: OLD - 1 }), floorLevel: OLD };
+    expect(refuseStore(unraised, { ...peer, featureLevel: OLD - 1 }, () => undefined)).toContain('stop all brokers');
     expect(
       refuseStore(stateMachine, { ...peer, featureLevel: HIGHEST_FEATURE_LEVEL }, () => undefined),
     ).toBeUndefined();

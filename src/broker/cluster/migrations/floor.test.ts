@@ -3,6 +3,7 @@ import { FakeMetadataCluster } from '../../../../test/fakes/fake-metadata-cluste
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../../std/brands.ts';
 import { FLOOR_LEVEL } from '../../../std/feature-level.ts';
+import { SILENT_LOG } from '../../../std/log.ts';
 import { floorTask } from './floor.ts';
 
 const OLD_LEVEL = FLOOR_LEVEL - 1;
@@ -15,7 +16,7 @@ async function partlyUpgraded(upgraded: readonly number[]) {
   for (const id of upgraded) {
     cluster.upgrade(id);
     const fail = (error: unknown) => stopped.push(`${error}`);
-    floorTask({ ...cluster.broker(id), brokerId: brokerId(id), timers: cluster.time, fail }).start();
+    floorTask({ ...cluster.broker(id), brokerId: brokerId(id), timers: cluster.time, log: SILENT_LOG, fail }).start();
   }
   const level = () => cluster.broker(1).controller.image.featureLevel;
   return { cluster, stopped, level };
