@@ -438,7 +438,7 @@ export class FakeBroker {
         leaderOf: (id) => this.leaders.get(id),
         onLeadersChanged: () => undefined,
         clientAddressesOf: () => undefined,
-        request: unused,
+        request: async () => unused(),
       },
       get isInMinority() {
         return 2 * live.size <= image.brokers.size;

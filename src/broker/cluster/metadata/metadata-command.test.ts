@@ -228,7 +228,7 @@ const STORED: {
 
 describe('metadata commands', () => {
   test.each(Object.values(STORED))('of kind $kind keep their released encoding', (command, bytes) => {
-    expect(Buffer.concat(encodeMetadataCommand(command)).toString('hex')).toBe(bytes);
+    expect(Buffer.concat(encodeMetadataCommand(command, 1)).toString('hex')).toBe(bytes);
     expect(decodeMetadataCommand(Buffer.from(bytes, 'hex'))).toEqual(command);
   });
 
