@@ -76,9 +76,12 @@ export async function checkRestored(
   const folder = `${restored!.clusterId}/`;
   const number = `${restored!.point}`.padStart(12, '0');
   const point = decodePoint(objects.get(`${folder}points/${number}`)!);
-  // The restore has rebuilt the lists of tiered storage, if their objects were intact.
-  const objectOf = (key: string) =>
-    key.includes('/lists/') ? backups.contentOf(folder + key) : objects.get(folder + key);
+  const objectOf = (name: string) => {
+    const key = folder + name;
+    if (!name.includes('/lists/')) return objects.get(key);
+    // A damaged list of tiered storage costs no records: the restore finds the intact objects without it.
+    return objects.get(key) === all.get(key) ? backups.contentOf(key) : all.get(key);
+  };
   let compared = 0;
   for (const node of nodes) compared += await compare(cluster, node, expandPoint(point, objectOf), objectOf);
   const registry = imageOf(nodes[0]!)!.schemas;
