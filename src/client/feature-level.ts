@@ -3,7 +3,7 @@ import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode, errorName } from '../kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { updateFeaturesApi } from '../kafka-protocol/messages/update-features.ts';
-import { FLOOR_LEVEL } from '../std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
 import type { KafkaClient } from './kafka-client.ts';
 
 const FEATURE = 'flotilla.level';
@@ -29,6 +29,14 @@ export async function raiseFeatureLevel(client: KafkaClient): Promise<FeatureLev
   const outcome = results[0] ?? { errorCode, errorMessage };
   if (outcome.errorCode === ErrorCode.NONE) return { before, now: highest };
   return { before, now: before, refusal: outcome.errorMessage ?? errorName(outcome.errorCode) };
+}
+
+/** Does not name the earlier level, because the brokers may just have raised that one to the floor. */
+export function describeRaise({ before, now, refusal }: FeatureLevels): string {
+  if (refusal !== undefined) return `The feature level stays at ${now}: ${refusal}`;
+  if (now > before) return `The feature level was raised to ${now}: older versions can no longer open this data`;
+  if (now >= HIGHEST_FEATURE_LEVEL) return `The feature level is ${now}, the highest that the brokers support`;
+  return `The feature level stays at ${now}, because a broker runs an older version. For level ${HIGHEST_FEATURE_LEVEL}, upgrade all brokers first`;
 }
 
 /** Both are 1 for a broker that is not Flotilla. */

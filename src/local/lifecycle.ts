@@ -6,7 +6,7 @@ import { unknownProperties } from '../broker/config/set-values.ts';
 import { type ConnectionOptions, withClient } from '../cli/connection-options.ts';
 import { brokers, confirm, print, progress, seconds, style } from '../cli/terminal.ts';
 import { runCommand } from '../client/admin/run-command.ts';
-import { raiseFeatureLevel } from '../client/feature-level.ts';
+import { describeRaise, raiseFeatureLevel } from '../client/feature-level.ts';
 import { PACKAGE_ROOT } from '../node/built-program.ts';
 import type { DirectoryLock } from '../node/disk/directory-lock.ts';
 import { capital } from '../std/capital.ts';
@@ -99,11 +99,8 @@ function connectionTo(files: ClusterFiles): ConnectionOptions {
 }
 
 async function raiseLevel(files: ClusterFiles): Promise<void> {
-  const { before, now, refusal } = await withClient(connectionTo(files), raiseFeatureLevel);
-  if (refusal !== undefined) print(`  The feature level stays at ${now}: ${refusal}\n`);
-  else if (now > before) {
-    print(`  The feature level was raised from ${before} to ${now}: older versions can no longer open this data\n`);
-  }
+  const levels = await withClient(connectionTo(files), raiseFeatureLevel);
+  if (levels.refusal !== undefined || levels.now > levels.before) print(`  ${describeRaise(levels)}\n`);
 }
 
 export async function restart(id: number): Promise<void> {

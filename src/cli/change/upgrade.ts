@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { raiseFeatureLevel, readFeatureLevel } from '../../client/feature-level.ts';
+import { readFeatureLevel } from '../../client/feature-level.ts';
 import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
@@ -9,6 +9,7 @@ import { addConnectionOptions, type ConnectionOptions, withClient } from '../con
 import { positiveNumber } from '../option-values.ts';
 import { print } from '../terminal.ts';
 import { viewBrokers } from './broker-views.ts';
+import { raiseLevel } from './raise-level.ts';
 import { localRestartCommand, restartBroker } from './restart-command.ts';
 import { upgradeBrokers } from './rolling-upgrade.ts';
 import { checkProperties } from './upgrade-check.ts';
@@ -81,14 +82,9 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
     if (restarted.length === 0) print(`All brokers run version ${VERSION}. To restart them anyway, pass --all`);
     const { before, highest } = await readFeatureLevel(client);
     if (before >= highest) return;
-    if (!options.raise) {
-      print(
-        `The feature level stays at ${before}, so you can still roll back. To raise it later: flotilla cluster raise`,
-      );
-      return;
-    }
-    const { now, refusal } = await raiseFeatureLevel(client);
-    if (refusal !== undefined) throw new Error(`The feature level stays at ${now}: ${refusal}`);
-    print(`The feature level was raised from ${before} to ${now}: older versions can no longer open this data`);
+    if (options.raise) return raiseLevel(client);
+    print(
+      `The feature level stays at ${before}, so you can still roll back. To raise it later: flotilla cluster raise`,
+    );
   });
 }

@@ -2,13 +2,14 @@ import type { Command } from 'commander';
 import { PLACEMENT } from '../../admin-api/placement.ts';
 import { brokerHosts } from '../../client/admin/broker-hosts.ts';
 import { runCommand } from '../../client/admin/run-command.ts';
-import { raiseFeatureLevel, readFeatureLevel } from '../../client/feature-level.ts';
+import { readFeatureLevel } from '../../client/feature-level.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
 import { counted } from '../../std/counted.ts';
 import { FLOOR_LEVEL } from '../../std/feature-level.ts';
 import { actOnBrokerOrHost } from '../broker-or-host.ts';
 import { addPlacementCommands } from '../change/placement.ts';
+import { raiseLevel } from '../change/raise-level.ts';
 import { unregister } from '../change/unregister.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
 import { type Column, print, style, table } from '../terminal.ts';
@@ -54,7 +55,7 @@ export function addClusterCommands(program: Command): void {
     cluster
       .command('raise')
       .description('raise the feature level to the highest that all brokers support; cannot be undone'),
-  ).action((options: ConnectionOptions) => withClient(options, raise));
+  ).action((options: ConnectionOptions) => withClient(options, raiseLevel));
   actOnBrokerOrHost(
     addConnectionOptions(
       cluster
@@ -77,13 +78,6 @@ async function refuseIfNeeded(client: KafkaClient, ids: readonly number[]): Prom
     if (isLive) throw new Error(`Broker ${broker} is running. Stop it first`);
     if (held > 0 || votes) throw new Error(`Broker ${broker} holds replicas or a metadata vote. Drain its host first`);
   }
-}
-
-async function raise(client: KafkaClient): Promise<void> {
-  const { before, now, refusal } = await raiseFeatureLevel(client);
-  if (refusal !== undefined) throw new Error(`The feature level stays at ${now}: ${refusal}`);
-  if (now === before) print(`The feature level is ${now}, the highest that the brokers support`);
-  else print(`The feature level was raised from ${before} to ${now}: older versions can no longer open this data`);
 }
 
 /** Exits with 1 if a partition has no leader, for use in scripts. */
