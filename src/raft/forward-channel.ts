@@ -15,11 +15,11 @@ export interface ForwardListener {
 export interface ForwardChannel {
   /** Messages that arrive before this call are dropped. */
   listen(listener: ForwardListener): void;
-  /** The brokers whose link is up and has this channel, registered or not. */
+  /** The brokers whose link is up, registered or not. */
   linkedPeers(): Iterable<BrokerId>;
   /**
-   * False if the link is down, the peer's version has no such channel, or the message is larger than any entry. The
-   * `pages` that hold the pieces are released once the message is sent.
+   * False if the link is down, or the message is larger than any entry. The `pages` that hold the pieces are
+   * released once the message is sent.
    */
   send(to: BrokerId, pieces: readonly Uint8Array[], pages?: PageLoan): boolean;
   /** Bytes that wait because the peer does not take them. */

@@ -11,7 +11,7 @@ import type { BrokerId } from '../std/brands.ts';
 /**
  * control: liveness, votes, small requests, the metadata log. append: partitions' entries and acknowledgements.
  * bulk: catch-up.
- * forward: client requests that a gateway passes to partition leaders (see {@link LinkInfo.canForward}).
+ * forward: client requests that a gateway passes to partition leaders.
  */
 export const CHANNEL = { control: 0, append: 1, bulk: 2, forward: 3 } as const;
 export type Channel = (typeof CHANNEL)[keyof typeof CHANNEL];
@@ -53,7 +53,7 @@ export interface LinkInfo {
   readonly storeId: string;
   /** The peer's start counter: grows with each start of its process. */
   readonly session: number;
-  /** Where the peer's WAL ended at this start. Undefined if its version does not support WAL positions. */
+  /** Where the peer's WAL ended at this start. */
   readonly openedLsn?: number | undefined;
   /** The highest feature level that the peer knows. */
   readonly featureLevel: number;
@@ -61,8 +61,6 @@ export interface LinkInfo {
   readonly clientAddresses?: readonly NamedAddress[] | undefined;
   /** Over mutual TLS. */
   readonly isEncrypted?: boolean;
-  /** The link has the forward channel. Without it, `send` on that channel returns false. */
-  readonly canForward?: boolean;
 }
 
 /**

@@ -68,7 +68,7 @@ export function messagesOf(broker: ContractBroker, peer: number, channel: Channe
 
 /** Brokers of this contract know the first feature level only. */
 function infoOf({ id, storeId, session }: ContractBroker): LinkInfo {
-  return { brokerId: id, storeId, session, featureLevel: 1, canForward: true };
+  return { brokerId: id, storeId, session, featureLevel: 1 };
 }
 
 const CHANNELS: readonly Channel[] = Object.values(CHANNEL);

@@ -9,7 +9,6 @@
 
 import { sizeOf } from '../../src/raft/driver/links/message-parts.ts';
 import {
-  CHANNEL,
   type Channel,
   type LinkDownReason,
   type LinkInfo,
@@ -65,7 +64,6 @@ interface Life {
   /** The processes it connects; not those that came after them. */
   readonly processes: readonly [SimulatedTransport, SimulatedTransport];
   readonly lanes: readonly [Lane, Lane];
-  readonly canForward: boolean;
   readonly watcher: LinkWatcher | undefined;
 }
 
@@ -144,10 +142,7 @@ export class SimulatedNetwork {
     return this.#hash.value;
   }
 
-  /**
-   * The transport of a new process. At most one process of a broker lives at a time.
-   * With `canForward: false` it plays an older broker, whose links have no forward channel.
-   */
+  /** The transport of a new process. At most one process of a broker lives at a time. */
   process(machine: SimulatedMachineTime, info: LinkInfo, admit?: Admit): SimulatedTransport {
     assert(!this.#processes.has(info.brokerId), 'A broker has one process');
     const transport = new SimulatedTransport(this, machine, info, admit);
@@ -313,14 +308,13 @@ export class SimulatedNetwork {
       number: ++this.#lives,
       processes: [low, high],
       lanes: [new Lane(pair.low, pair.high), new Lane(pair.high, pair.low)],
-      canForward: low.info.canForward !== false && high.info.canForward !== false,
       watcher: this.watchLink(),
     };
     pair.life = life;
     pair.attempts = 0;
     this.#note(`up ${pair.low} ${pair.high}`);
-    low.deliverUp({ ...high.info, canForward: life.canForward }, life.number);
-    high.deliverUp({ ...low.info, canForward: life.canForward }, life.number);
+    low.deliverUp(high.info, life.number);
+    high.deliverUp(low.info, life.number);
   }
 
   #pair(some: BrokerId, other: BrokerId): Pair {
@@ -356,7 +350,7 @@ export class SimulatedNetwork {
     pieces: readonly Uint8Array[],
   ): boolean {
     const found = this.#lane(from, to, life);
-    if (found === undefined || (channel === CHANNEL.forward && !found.life.canForward)) return false;
+    if (found === undefined) return false;
     const { lane, pair } = found;
     const length = sizeOf(pieces);
     assert(length <= this.messageBytesMax, `A message of ${length} bytes is larger than a link takes`);

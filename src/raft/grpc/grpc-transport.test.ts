@@ -631,32 +631,27 @@ describe('GrpcTransport', () => {
     }
   });
 
-  it.each([
-    [1, [2, 2, 3]],
-    [2, [2, 2, 2, 2, 2, 3]],
-  ])('dials only the streams of version %i, which has no forward channel', async (version, frameCounts) => {
+  it('shows the handshake of an acceptor with the first protocol to its policy, after opening only three streams', async () => {
     const endpoint = new PeerEndpoint({}, timers);
     await endpoint.listen({ host: '127.0.0.1', port: world.portOf(2) });
     const local = { brokerId: brokerId(2), storeId: storeIdOf(2), clusterId: 'cluster-a', session: 1, featureLevel: 1 };
-    const frames: IncomingFrame[][] = [];
+    const asked: { stream: number; versionMin: number }[] = [];
+    const refusals: string[] = [];
     endpoint.onLink = (stream) => {
-      const received: IncomingFrame[] = [];
-      frames.push(received);
       stream.onFrame = (frame) => {
-        received.push(frame);
-        if (isPayload(frame) || frame.content.case !== 'handshake') return;
+        if (isPayload(frame)) return;
+        if (frame.content.case === 'refusal') refusals.push(frame.content.value.reason);
+        if (frame.content.case !== 'handshake') return;
         const { linkNonce, stream: number } = frame.content.value;
+        asked.push(frame.content.value);
         const answer = encodeHandshake({ ...local, incarnation: '0102030405060708' }, brokerId(1), linkNonce, number);
-        if (answer.content.case === 'handshake') answer.content.value.versionMax = version;
+        if (answer.content.case === 'handshake') answer.content.value.versionMax = 1;
         stream.write(answer);
       };
     };
-    const a = await world.start(1);
-    await until(() => a.transport.isUp(local.brokerId));
-    a.transport.send(local.brokerId, CHANNEL.control, [new Uint8Array([5])]);
-    await until(() => frames.some(({ length }) => length === 3) && frames.every(({ length }) => length >= 2));
-    expect(lastLink(a)?.canForward).toBe(false);
-    expect(frames.map((received) => received.length).sort()).toEqual(frameCounts);
+    await world.start(1, { acceptPeer: ({ featureLevel }) => `level ${featureLevel} is too low` });
+    await until(() => refusals.includes('level 1 is too low'));
+    expect(asked.every(({ stream, versionMin }) => stream < 3 && versionMin === 1)).toBe(true);
     endpoint.close();
   });
 
@@ -699,7 +694,7 @@ describe('GrpcTransport', () => {
         return { stream, frames, ended: () => stream.ended };
       }
 
-      hello(nonce: number, stream: number, versionMax: number) {
+      hello(nonce: number, stream: number, versionMax: number = PROTOCOL_VERSION.max) {
         const frame = encodeHandshake(this.local, brokerId(2), new Uint8Array(16).fill(nonce), stream);
         if (frame.content.case === 'handshake') frame.content.value.versionMax = versionMax;
         return frame;
@@ -707,67 +702,59 @@ describe('GrpcTransport', () => {
     }
     const confirmation = handshakeFrame({ case: 'confirmation', value: create(ConfirmationSchema) });
 
-    const dial = async (nonces: readonly number[], numbers: readonly number[], version = 1) => {
+    const dial = async (nonces: readonly number[], numbers: readonly number[]) => {
       const b = await world.start(2);
       const dialer = new RawDialer();
       const streams = numbers.map(() => dialer.open(world.portOf(2)));
       for (const [i, { stream }] of streams.entries()) {
-        stream.write(dialer.hello(nonces[i] as number, numbers[i] as number, version));
+        stream.write(dialer.hello(nonces[i] as number, numbers[i] as number));
       }
       return { b, streams };
     };
 
-    it('makes a link of three streams with one nonce where the peer speaks version 1, only after the third confirmation', async () => {
-      const { b, streams } = await dial([9, 9, 9], [0, 1, 2]);
+    const link = () => dial(Array(8).fill(9), [0, 1, 2, 3, 4, 5, 6, 7]);
+
+    it('makes a link of eight streams with one nonce, only after the last confirmation', async () => {
+      const { b, streams } = await link();
       await until(() => streams.every(({ frames }) => frames.length === 1));
       for (const { frames } of streams) {
         expect(frames.every((frame) => !isPayload(frame) && frame.content.case === 'handshake')).toBe(true);
       }
-      streams[0]?.stream.write(confirmation);
-      streams[1]?.stream.write(confirmation);
+      for (const { stream } of streams.slice(0, 7)) stream.write(confirmation);
       streams[0]?.stream.write([new Uint8Array([42])]);
       await new Promise((resolve) => setTimeout(resolve, 50));
       expect(linkHistory(b, 1)).not.toContain('up');
       expect(messagesOf(b, 1, CHANNEL.control)).toEqual([]);
-      streams[2]?.stream.write(confirmation);
+      streams[7]?.stream.write(confirmation);
       await until(() => messagesOf(b, 1, CHANNEL.control).length === 1);
       expect([...(messagesOf(b, 1, CHANNEL.control)[0] as Uint8Array)]).toEqual([42]);
       const up = b.events.findIndex((event) => event.kind === 'up');
       expect(up).toBeLessThan(b.events.findIndex((event) => event.kind === 'message'));
-      b.transport.send(brokerId(1), CHANNEL.append, [new Uint8Array([43])]);
-      await until(() => streams[1]?.frames.length === 2);
       for (const { stream } of streams) stream.destroy();
     });
 
-    it('makes a link of six streams in version 2, and answers on the second half of them', async () => {
-      const numbers = [0, 1, 2, 3, 4, 5];
-      const { b, streams } = await dial(Array(6).fill(9), numbers, 2);
+    it('gives each direction its own stream, and ends a link whose peer sends on the wrong one', async () => {
+      const { b, streams } = await link();
       await until(() => streams.every(({ frames }) => frames.length === 1));
-      for (const { stream } of streams.slice(0, 5)) stream.write(confirmation);
-      await new Promise((resolve) => setTimeout(resolve, 50));
-      expect(linkHistory(b, 1)).not.toContain('up');
-      streams[5]?.stream.write(confirmation);
-      await until(() => linkHistory(b, 1).includes('up'));
-      expect(lastLink(b)?.canForward).toBe(false);
-      expect(b.transport.send(brokerId(1), CHANNEL.forward, [new Uint8Array([43])])).toBe(false);
-      b.transport.send(brokerId(1), CHANNEL.append, [new Uint8Array([43])]);
-      await until(() => streams[4]?.frames.length === 2);
-      expect(streams.map(({ frames }) => frames.length)).toEqual([1, 1, 1, 1, 2, 1]);
+      for (const { stream } of streams) stream.write(confirmation);
+      streams[6]?.stream.write([new Uint8Array([42])]);
+      await until(() => messagesOf(b, 1, CHANNEL.forward).length === 1);
+      for (const channel of [CHANNEL.append, CHANNEL.forward])
+        b.transport.send(brokerId(1), channel, [new Uint8Array([43])]);
+      await until(() => streams[4]?.frames.length === 2 && streams[7]?.frames.length === 2);
+      expect(streams.map(({ frames }) => frames.length)).toEqual([1, 1, 1, 1, 2, 1, 1, 2]);
       streams[4]?.stream.write([new Uint8Array([1])]);
       await until(() => linkHistory(b, 1).at(-1) !== 'up');
       for (const { stream } of streams) stream.destroy();
     });
 
-    it('makes a link of eight streams in version 3, with the forward channel on 6 and 7', async () => {
-      const { b, streams } = await dial(Array(8).fill(9), [0, 1, 2, 3, 4, 5, 6, 7], 3);
-      await until(() => streams.every(({ frames }) => frames.length === 1));
-      for (const { stream } of streams) stream.write(confirmation);
-      streams[6]?.stream.write([new Uint8Array([42])]);
-      await until(() => messagesOf(b, 1, CHANNEL.forward).length === 1);
-      b.transport.send(brokerId(1), CHANNEL.forward, [new Uint8Array([43])]);
-      await until(() => streams[7]?.frames.length === 2);
-      expect(streams.map(({ frames }) => frames.length)).toEqual([1, 1, 1, 1, 1, 1, 1, 2]);
-      for (const { stream } of streams) stream.destroy();
+    it('shows the handshake of a dialer with the first protocol to its policy', async () => {
+      await world.start(2, { acceptPeer: ({ featureLevel }) => `level ${featureLevel} is too low` });
+      const dialer = new RawDialer();
+      const { stream, frames, ended } = dialer.open(world.portOf(2));
+      stream.write(dialer.hello(9, 0, 1));
+      await until(ended);
+      expect(frames).toMatchObject([{ content: { case: 'refusal', value: { reason: 'level 1 is too low' } } }]);
     });
 
     it('lets megabytes travel before they are read, so that a busy event loop does not stop a sender', async () => {
@@ -775,7 +762,7 @@ describe('GrpcTransport', () => {
       const { stream, frames } = streams[0] as { stream: ChannelStream; frames: IncomingFrame[] };
       await until(() => frames.length === 1);
       stream.write(confirmation);
-      // The acceptor reads no further until the two other streams are there.
+      // The acceptor reads no further until the other streams are there.
       let written = 0;
       // (Small ones: sixteen objects of whatever size fit into the stream's own buffer.)
       for (let i = 0; i < 100; i++) stream.write([new Uint8Array(80_000)], () => written++);
@@ -808,7 +795,7 @@ describe('GrpcTransport', () => {
       const b = await world.start(2);
       const dialer = new RawDialer();
       const { stream, ended } = dialer.open(world.portOf(2));
-      stream.write(dialer.hello(9, 0, 1));
+      stream.write(dialer.hello(9, 0));
       stream.write([new Uint8Array([1])]);
       await until(ended);
       expect(b.events.filter((event) => event.kind !== 'down')).toEqual([]);
@@ -831,7 +818,7 @@ describe('GrpcTransport', () => {
       const bad = [
         [{ ...good, storeId: new Uint8Array(15) }, 'malformed'],
         [{ ...good, linkNonce: new Uint8Array(0) }, 'malformed'],
-        [{ ...good, stream: 3 }, 'malformed'],
+        [{ ...good, stream: 8 }, 'malformed'],
         [{ ...good, versionMin: PROTOCOL_VERSION.max + 1, versionMax: 9 }, 'version'],
       ] as const;
       for (const [fields, code] of bad) {

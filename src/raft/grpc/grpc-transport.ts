@@ -12,7 +12,6 @@ import type { BrokerId } from '../../std/brands.ts';
 import type { TimerHandle } from '../../std/environment.ts';
 import type { PeerTransportOptions } from '../peer-network.ts';
 import {
-  CHANNEL,
   type Channel,
   type HostPort,
   isSamePlace,
@@ -365,7 +364,6 @@ export class GrpcTransport implements Transport {
     assert(peer.link === undefined, 'One link at a time');
     const { storeId, session, openedLsn, featureLevel, clientAddresses } = identity;
     const isEncrypted = pairs.every(({ incoming, outgoing }) => incoming.certificate && outgoing.certificate);
-    const canForward = pairs[CHANNEL.forward] !== undefined;
     const info: LinkInfo = {
       brokerId,
       storeId,
@@ -373,7 +371,6 @@ export class GrpcTransport implements Transport {
       openedLsn,
       featureLevel,
       clientAddresses,
-      canForward,
       ...(isEncrypted ? { isEncrypted } : {}),
     };
     if (pairs.some(({ incoming, outgoing }) => incoming.ended || outgoing.ended)) {

@@ -9,10 +9,13 @@ import { bytesEqual, fromHex, toHex } from '../../std/hex.ts';
 import { type PeerSessions, refuseStart, type StoreStart } from '../peer-sessions.ts';
 import type { NamedAddress } from '../transport.ts';
 import { handshakeFrame } from './frame-codec.ts';
-import { streamsOf } from './link-streams.ts';
+import { LINK_STREAMS } from './link-streams.ts';
 import { ClientAddressSchema, type Frame, type Handshake, HandshakeSchema, RefusalSchema } from './peer_pb.ts';
 
-/** Versions of the peer protocol that this code speaks. They differ in the streams of a link (link-streams.ts). */
+/**
+ * Links have the highest version. The lower ones are announced so that their brokers exchange handshakes, and are
+ * rejected for their feature level, with the step of the upgrade.
+ */
 export const PROTOCOL_VERSION = { min: 1, max: 3 } as const;
 
 const STORE_ID_BYTES = 16;
@@ -134,11 +137,6 @@ export function peerIdentity(handshake: Handshake): PeerIdentity {
   };
 }
 
-/** The protocol version of an accepted handshake. */
-export function linkVersion(handshake: Handshake): number {
-  return Math.min(handshake.versionMax, PROTOCOL_VERSION.max);
-}
-
 /** `expected` has the broker that was dialed, and the nonce and stream that its response must repeat. */
 export function refuseHandshake(
   policy: HandshakePolicy,
@@ -189,7 +187,7 @@ function refuseShape(
     handshake.linkNonce.length === NONCE_BYTES &&
     handshake.clientAddresses.length <= CLIENT_ADDRESSES_MAX &&
     handshake.clientAddresses.every(({ name, host }) => name.length <= NAME_MAX && host.length <= NAME_MAX) &&
-    handshake.stream < streamsOf(linkVersion(handshake));
+    handshake.stream < LINK_STREAMS;
   if (!shapely) return { code: 'malformed', reason: 'The handshake has a field of a wrong size' };
   if (expected === undefined) return undefined;
   if (handshake.stream !== expected.stream || !bytesEqual(handshake.linkNonce, expected.linkNonce)) {

@@ -12,7 +12,6 @@ import {
   encodeRefusal,
   type HandshakePolicy,
   isSameStart,
-  linkVersion,
   noteStart,
   type PeerIdentity,
   peerIdentity,
@@ -20,7 +19,7 @@ import {
   refusalCode,
   refuseHandshake,
 } from './handshake.ts';
-import { pairStreams, type StreamPair, streamsOf } from './link-streams.ts';
+import { LINK_STREAMS, pairStreams, type StreamPair } from './link-streams.ts';
 import type { Handshake } from './peer_pb.ts';
 
 /** Limits the streams without an accepted handshake. Further ones are dropped. */
@@ -108,9 +107,9 @@ export class LinkAcceptor {
       this.#context.refused(peer.brokerId, 'self', refusal);
       return;
     }
-    const pending = this.#pendingFor(peer, toHex(handshake.linkNonce), streamsOf(linkVersion(handshake)));
+    const pending = this.#pendingFor(peer, toHex(handshake.linkNonce));
     const number = handshake.stream;
-    if (number >= pending.streams.length || pending.streams[number] !== undefined || !isSameStart(pending.peer, peer)) {
+    if (pending.streams[number] !== undefined || !isSameStart(pending.peer, peer)) {
       stream.destroy();
       this.#abandon(pending);
       return;
@@ -123,7 +122,7 @@ export class LinkAcceptor {
   }
 
   /** The newest nonce wins. A dialer makes one attempt at a time, so an older one is dead. */
-  #pendingFor(peer: PeerIdentity, nonce: string, streams: number): PendingLink {
+  #pendingFor(peer: PeerIdentity, nonce: string): PendingLink {
     const existing = this.#pending.get(peer.brokerId);
     if (existing?.nonce === nonce) return existing;
     if (existing !== undefined) this.#abandon(existing);
@@ -131,7 +130,7 @@ export class LinkAcceptor {
     const pending: PendingLink = {
       peer,
       nonce,
-      streams: new Array(streams).fill(undefined),
+      streams: new Array(LINK_STREAMS).fill(undefined),
       confirmed: new Set(),
       timer,
       isNoted: false,

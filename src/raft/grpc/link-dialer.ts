@@ -1,6 +1,6 @@
 /**
- * One attempt to dial a link: opens the streams, exchanges handshakes on each, and confirms. The first responses
- * determine the number of streams. It either succeeds with all of them or leaves none open.
+ * One attempt to dial a link: opens the streams, exchanges handshakes on each, and confirms. It either succeeds with
+ * all of them or leaves none open.
  */
 
 import { create } from '@bufbuild/protobuf';
@@ -14,7 +14,6 @@ import {
   encodeRefusal,
   type HandshakePolicy,
   isSameStart,
-  linkVersion,
   noteStart,
   type PeerIdentity,
   peerIdentity,
@@ -22,7 +21,7 @@ import {
   refusalCode,
   refuseHandshake,
 } from './handshake.ts';
-import { FIRST_STREAMS, pairStreams, type StreamPair, streamsOf } from './link-streams.ts';
+import { FIRST_STREAMS, LINK_STREAMS, pairStreams, type StreamPair } from './link-streams.ts';
 import { ConfirmationSchema, type Handshake } from './peer_pb.ts';
 
 export type DialOutcome =
@@ -107,14 +106,14 @@ export class LinkDialer {
         return;
       }
       stream.trust();
-      this.#accept(number, peer, streamsOf(linkVersion(handshake)));
+      this.#accept(number, peer);
     };
     const refusal = refuseHandshake(this.#context.policy, handshake, expected);
     if (refusal !== undefined) return examined(refusal);
     noteStart(this.#context.policy, peer).then(examined, (error: unknown) => this.#finish({ kind: 'fatal', error }));
   }
 
-  #accept(number: number, peer: PeerIdentity, wanted: number): void {
+  #accept(number: number, peer: PeerIdentity): void {
     assert(!this.#accepted.has(number), 'A stream is accepted once');
     this.#accepted.set(number, peer);
     if (this.#accepted.size < this.#streams.length) return;
@@ -124,8 +123,8 @@ export class LinkDialer {
         return;
       }
     }
-    if (this.#streams.length < wanted) {
-      this.#open(wanted);
+    if (this.#streams.length < LINK_STREAMS) {
+      this.#open(LINK_STREAMS);
       return;
     }
     this.#finished = true;

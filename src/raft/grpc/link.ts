@@ -45,7 +45,6 @@ export class Link {
         stream.onEnd = (reason) => this.#end(reason);
       }
       outgoing.onFrame = () => this.#end('The peer sent a message in the wrong direction of a one-way stream');
-      // Must be set last: in version 1, both are the same stream.
       incoming.onFrame = (frame) => {
         if (!this.#open) return;
         if (isPayload(frame)) events.message(channel, frame);
@@ -68,8 +67,8 @@ export class Link {
   }
 
   send(channel: Channel, pieces: MessagePieces): boolean {
-    const state = this.#channels[channel];
-    if (!this.#open || state === undefined) return false;
+    if (!this.#open) return false;
+    const state = this.#channels[channel]!;
     let length = 0;
     for (const piece of pieces) length += piece.length;
     assert(length <= MESSAGE_BYTES_MAX, `A message of ${length} bytes is above the limit of ${MESSAGE_BYTES_MAX}`);
@@ -91,7 +90,7 @@ export class Link {
   }
 
   queuedBytes(channel: Channel): number {
-    return this.#channels[channel]?.queuedBytes ?? 0;
+    return this.#channels[channel]!.queuedBytes;
   }
 
   /** Ends it without an event. */
@@ -101,8 +100,8 @@ export class Link {
     for (const stream of this.#streams()) stream.destroy();
   }
 
-  #streams(): Set<ChannelStream> {
-    return new Set(this.#channels.flatMap(({ incoming, outgoing }) => [incoming, outgoing]));
+  #streams(): ChannelStream[] {
+    return this.#channels.flatMap(({ incoming, outgoing }) => [incoming, outgoing]);
   }
 
   #end(reason: string): void {

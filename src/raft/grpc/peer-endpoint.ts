@@ -135,7 +135,6 @@ export class PeerEndpoint {
     });
   }
 
-  /** Older brokers make all their calls on the lean path, Hello included. */
   #serve(path: string, call: PeerCall): void {
     if (path === LINK_PATH) this.onLink(new ChannelStream(call));
     else if (path === HELLO_PATH) call.onMessage = (message) => this.#answerHello(call, message);

@@ -326,7 +326,6 @@ export type Handshake = Message<"flotilla.peer.v1.Handshake"> & {
 
   /**
    * The dialer sends on 0 (control), 1 (append), 2 (bulk) and 6 (forward), the acceptor on 3, 4, 5 and 7.
-   * Version 2 has no forward channel. Version 1 has only 0 to 2, and both sides send on them.
    *
    * @generated from field: uint32 stream = 10;
    */
@@ -347,7 +346,7 @@ export type Handshake = Message<"flotilla.peer.v1.Handshake"> & {
   clientAddresses: ClientAddress[];
 
   /**
-   * Where the sender's WAL ended at this start. A sender that sets it understands WAL positions beside heartbeats.
+   * Where the sender's WAL ended at this start.
    *
    * @generated from field: optional uint64 opened_lsn = 13;
    */

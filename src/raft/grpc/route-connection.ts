@@ -1,5 +1,5 @@
 /**
- * Routes a connection to the Raft port by its first bytes. The lean client of every release starts with the same 51
+ * Routes a connection to the Raft port by its first bytes. The lean client always starts with the same 51
  * bytes, and gets the lean server. Everything else goes to grpc-js: control streams, proxies and tools.
  */
 import type { Socket } from 'node:net';

@@ -129,7 +129,7 @@ export class MemoryTransport implements Transport {
     this.#reported.delete(to.#id);
     this.#options.timers.soon(() => {
       this.#announced.set(to.#id, link);
-      this.handlers.linkUp({ ...to.#options.local, canForward: true });
+      this.handlers.linkUp(to.#options.local);
     });
   }
 

@@ -330,7 +330,6 @@ export class LogCleaner {
       try {
         least = Math.min(least, await COMPACTED.call(raft, broker, groupId, ASK_TIMEOUT_MS));
       } catch {
-        // The broker is offline, or its version lacks this service.
         silent.add(broker);
         return undefined;
       }

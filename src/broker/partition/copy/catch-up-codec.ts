@@ -31,7 +31,6 @@ export interface CatchUpPosition {
   readonly logEndOffset: number;
   /** The last record's epoch, or -1 if there is none. */
   readonly lastEpoch: number;
-  /** An older leader ignores it. */
   readonly kept?: KeptRange | undefined;
 }
 
@@ -59,7 +58,7 @@ export interface BeginPiece {
   readonly stateBytes: number;
   /** Defaults to 0. */
   readonly gapsTo?: number;
-  /** An older leader sends none, and an older follower ignores it. */
+  /** A restored state has none, because no batches follow it. */
   readonly plan?: CopyPlan;
 }
 

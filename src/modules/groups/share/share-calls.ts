@@ -18,7 +18,7 @@ export interface ShareProgress {
   readonly leaderEpoch: number;
   readonly lag: number;
   readonly counts: ShareCounts;
-  /** The delayed jobs that are not due, and so no part of the lag. Older leaders send none. */
+  /** The delayed jobs that are not due, and so no part of the lag. */
   readonly scheduled?: number;
   /** How many of the dead records have been retried, discarded or resent. It is absent if none has. */
   readonly handledDead?: number;
@@ -43,7 +43,7 @@ export interface ShareOffsetsRequest {
   readonly action: 'describe' | 'reset' | 'delete' | 'keep';
   readonly groupId: string;
   readonly targets: readonly ShareTarget[];
-  /** How many reasons of failures each result may have. Older leaders send none. */
+  /** How many reasons of failures each result may have. */
   readonly failuresMax?: number;
 }
 

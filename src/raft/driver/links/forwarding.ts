@@ -77,7 +77,7 @@ export class Forwarding implements ForwardChannel {
   linkChanged(peer: Peer): void {
     const { brokerId, link } = peer;
     const wasUp = this.#outboxes.delete(brokerId);
-    const isUp = link?.canForward === true;
+    const isUp = link !== undefined;
     if (isUp)
       this.#outboxes.set(brokerId, { peer, writer: undefined, loans: [], backlog: new Fifo(), backlogBytes: 0 });
     if (wasUp || isUp) this.#listener?.linkChanged(brokerId);

@@ -100,7 +100,7 @@ export type PeerItem =
   | Heartbeat
   | HeartbeatAck
   | Health
-  /** How far the sender's WAL is flushed. Only for peers whose link has an `openedLsn`. */
+  /** How far the sender's WAL is flushed. */
   | { readonly kind: 'walPosition'; readonly flushedLsn: number }
   /** From now on, the sender's heartbeats come this much further apart than usual. */
   | { readonly kind: 'heartbeatDelay'; readonly delayMs: number }

@@ -24,13 +24,8 @@ const ONE_WAY_LINK_TIMEOUTS = 1.5;
  * for example on a corrupt length or a window that never reopens. So they carry periodic empty messages, and silence on
  * one closes the link.
  */
-const QUIET_CHANNELS = [CHANNEL.append, CHANNEL.bulk] as const;
-const QUIET_CHANNELS_WITH_FORWARD = [...QUIET_CHANNELS, CHANNEL.forward] as const;
+const QUIET_CHANNELS = [CHANNEL.append, CHANNEL.bulk, CHANNEL.forward] as const;
 const PROBES_PER_SILENCE = 4;
-
-function quietChannelsOf(peer: Peer): readonly Channel[] {
-  return peer.link?.canForward ? QUIET_CHANNELS_WITH_FORWARD : QUIET_CHANNELS;
-}
 
 export class Liveness {
   readonly changedAtMs = new Map<BrokerId, number>();
@@ -192,7 +187,7 @@ export class Liveness {
     for (const peer of this.#context.peers.values()) {
       if (peer.link === undefined) continue;
       // A full channel needs no probe: either its data arrives, or the peer notices the silence.
-      for (const channel of quietChannelsOf(peer)) transport.send(peer.brokerId, channel, startPeerMessage().finish());
+      for (const channel of QUIET_CHANNELS) transport.send(peer.brokerId, channel, startPeerMessage().finish());
     }
   }
 
@@ -204,7 +199,7 @@ export class Liveness {
       this.#context.resetLink(peer, 'The peer does not hear this broker, although its heartbeats arrive');
       return;
     }
-    for (const channel of quietChannelsOf(peer)) {
+    for (const channel of QUIET_CHANNELS) {
       if (nowMs - peer.channelHeardMs[channel] <= config.channelSilenceMaxMs) continue;
       peer.channelHeardMs.fill(nowMs);
       this.#context.resetLink(peer, `Channel ${channel} is silent, although heartbeats arrive`);
@@ -256,9 +251,7 @@ export class Liveness {
       wallMs: this.#context.clock.wallMs(),
       diskFull: this.#context.diskFull,
     });
-    if (peer.link?.openedLsn !== undefined) {
-      this.#context.sendControl(peer, { kind: 'walPosition', flushedLsn: this.#context.storage.flushedLsn });
-    }
+    this.#context.sendControl(peer, { kind: 'walPosition', flushedLsn: this.#context.storage.flushedLsn });
     peer.fullSent = true;
     peer.sentSequence = this.#list.sequence;
   }
