@@ -5,7 +5,7 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 fail() { echo "cluster.sh: $*" >&2; exit 1; }
 
-command -v node >/dev/null || fail "Node.js 20.19 or newer is needed, but there is no node in PATH"
+command -v node >/dev/null || fail "Node.js 26 or newer is needed, but there is no node in PATH"
 
 installed="$root/node_modules/.package-lock.json"
 lock="$root/package-lock.json"

@@ -1,5 +1,4 @@
 /** A CycloneDX file of the libraries in the bundles. It has no timestamp, so that a build can be reproduced. */
-import { groupBy } from '../src/std/group-by.ts';
 import type { BundledLibrary } from './bundled-libraries.ts';
 
 interface Package {
@@ -10,7 +9,7 @@ interface Package {
 
 export function billOfMaterials(product: Package, libraries: readonly BundledLibrary[]): string {
   // Two folders can hold the same version.
-  const components = Array.from(groupBy(libraries, packageUrl).values(), (copies) => ({
+  const components = Array.from(Map.groupBy(libraries, packageUrl).values(), (copies) => ({
     ...componentOf('library', copies[0]!),
     properties: Array.from(new Set(copies.flatMap(({ bundles }) => [...bundles])), (value) => ({
       name: 'flotilla:bundle',

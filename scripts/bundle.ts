@@ -22,7 +22,6 @@ const commit = buildCommit(root, process.env.FLOTILLA_COMMIT);
 const EXTERNALS = [
   // Native code.
   '@node-rs/crc32',
-  '@toondepauw/node-zstd',
   // flotilla/kafkajs extends the application's copy.
   'kafkajs',
   // Optional peers.
@@ -49,7 +48,7 @@ const options: BuildOptions = {
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   format: 'cjs',
   sourcemap: true,
   minifySyntax: true,

@@ -104,9 +104,8 @@ ${groupRows.join('\n')}
 ## Environment
 
 Without these glibc variables, a broker on Linux retains much of the memory used by
-[large requests](performance.md#memory). \`flotilla local\` and the systemd unit set them. From Node 22.15,
-\`flotilla-broker\` and \`flotilla broker\` set the missing ones by restarting Node under the same pid, unless they have an
-IPC channel to a supervisor such as pm2. Otherwise set them yourself; the broker logs a warning if one is missing.
+[large requests](performance.md#memory). \`flotilla-broker\` and \`flotilla broker\` set the missing ones by restarting Node
+under the same pid. With an IPC channel to a supervisor such as pm2, set them yourself; the broker logs a warning if one is missing.
 
 | variable | value |
 |---|---|
@@ -123,13 +122,12 @@ On Node ${TUNED_VERSIONS.join(', ').replace(/, (?=\d+$)/, ' and ')}, a broker ch
 that it sets while running. \`FLOTILLA_NO_TUNING=1\` turns all of this off, and so does any other version of Node. Try that if you
 suspect a fault in Node. The guarantees stay, but writing large batches takes 30 to 60% more CPU time.
 
-| Setting | Node | Why |
-|---|---|---|
-| \`--heap-growing-percent=500\`, or less in a small container | all | V8 would mark its whole heap for every 20 MB of records |
-| \`--expose-gc\` | all | The broker asks for a quick collection after each 32 MB that it reads |
-| \`--ticks-before-optimization\`, \`--max-bytecode-size-for-early-opt\` | 20 | Less code is optimized in the first four seconds, which shortens a restart |
-| \`--max-semi-space-size=16\`, unless \`NODE_OPTIONS\` has it | 24 and 26, on Linux | It saves up to 96 MB. It is set like the variables above |
-| Accepted sockets are rebuilt around their handles | all | They then read straight into the broker's buffers |
+| Setting | Why |
+|---|---|
+| \`--heap-growing-percent=500\`, or less in a small container | V8 would mark its whole heap for every 20 MB of records |
+| \`--expose-gc\` | The broker asks for a quick collection after each 32 MB that it reads |
+| \`--max-semi-space-size=16\`, unless \`NODE_OPTIONS\` has it | On Linux only. It saves up to 96 MB. It is set like the variables above |
+| Accepted sockets are rebuilt around their handles | They then read straight into the broker's buffers |
 `;
 }
 

@@ -153,7 +153,7 @@ describe('the bill of materials', () => {
     const others = Object.keys(manifest.dependencies).filter(
       (name) => !bundled.includes(`${name}@${manifest.dependencies[name]}`),
     );
-    expect(others).toEqual(['@node-rs/crc32', '@toondepauw/node-zstd', 'kafkajs']);
+    expect(others).toEqual(['@node-rs/crc32', 'kafkajs']);
   });
 
   it('has only libraries that are installed with the package, but for the exceptions in the manual', () => {
@@ -456,25 +456,23 @@ describe('the packed package', () => {
     );
   });
 
-  it('has a worker that runs from an ES module bundle, and leaves jobs alone whose codec it lacks', async () => {
-    // The installed broker has no native modules either.
+  it('has a worker that runs from an ES module bundle, and reads zstd there', async () => {
     const broker = await startBroker();
     onTestFinished(broker.stop);
     const address = broker.brokers[0]!;
     await flotilla('-b', address, 'topics', 'create', 'packed', '--config', 'compression.type=zstd');
     await broker.produce('packed', [{ value: 'first' }]);
     const contents = `import { startWorker } from 'flotilla/queue';
-      const onError = ({ message }) => (console.log(worker.state, message), worker.stop());
-      const worker = await startWorker({ brokers: [process.argv[2]], topic: 'packed', group: 'packed', onError }, () => {});`;
-    const js = `import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);
-      delete require('node:zlib').zstdDecompressSync;`;
+      const options = { brokers: [process.argv[2]], topic: 'packed', group: 'packed' };
+      const worker = await startWorker(options, ({ value }) => void (console.log(String(value)), worker.stop()));`;
+    const js = `import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);`;
     const outfile = join(project, 'bundled.mjs');
     const stdin = { contents, resolveDir: project };
     await build({ stdin, outfile, bundle: true, platform: 'node', format: 'esm', banner: { js } });
     const { stdout } = await run(process.execPath, [outfile, address], { env, timeout: 60_000 });
-    expect(stdout).toMatch(/^failed .* install @toondepauw\/node-zstd/);
+    expect(stdout).toBe('first\n');
     const { positions } = JSON.parse((await flotilla('-b', address, 'groups', 'describe', 'packed', '--json')).stdout);
-    expect(positions[0].counts).toMatchObject({ waiting: 1, retried: 0 });
+    expect(positions[0].counts).toMatchObject({ accepted: 1, retried: 0 });
   });
 
   it('has types for ES modules and for CommonJS', async () => {

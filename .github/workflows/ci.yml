@@ -18,14 +18,13 @@ jobs:
       fail-fast: false
       matrix:
         part: [unit, smoke, cluster, simulation, package, python]
-        node: [20, 24]
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: .ci/run ${{ matrix.part }}
 
@@ -41,7 +40,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run build

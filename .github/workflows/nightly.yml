@@ -23,12 +23,6 @@ jobs:
             command: FAST_CHECK_SEED=${{ github.run_number }}000 npm run test:all
           - name: Without the tuning of Node
             command: FLOTILLA_NO_TUNING=1 npx vitest run --project smoke --project cluster
-          - name: Node 22
-            node: 22
-            command: npm run test:all
-          - name: Node 26
-            node: 26
-            command: npm run test:all
           - name: arm64
             os: ubuntu-24.04-arm
             command: npm run test:all
@@ -40,7 +34,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node || 24 }}
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: ${{ matrix.command }}
@@ -54,7 +48,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - id: list
@@ -78,13 +72,13 @@ jobs:
           - command: npm run chaos -- --cascade
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-trixie
       options: --privileged --init --shm-size=4g
     timeout-minutes: 300
     steps:
       - run: >-
           apt-get update && apt-get install -y --no-install-recommends
-          iproute2 maven openjdk-17-jdk-headless python3-venv systemd
+          iproute2 maven openjdk-25-jdk-headless python3-venv systemd
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0

@@ -19,7 +19,7 @@ const BEHIND_MAX = 16;
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [directory = '', seconds, how] = process.argv.slice(2);
   process.send!({ bytes: await write(await NodeDisk.open(directory), Number(seconds) * 1000, how === 'twice') });
-  process.disconnect();
+  process.disconnect!();
 }
 
 async function write(disk: NodeDisk, durationMs: number, isTwice: boolean): Promise<number> {

@@ -8,7 +8,6 @@ import { ErrorCode, errorName } from '../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-producer-id.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
-import { groupBy } from '../../src/std/group-by.ts';
 import { createTopic, leadersOf, openConnection, type TopicLeaders } from '../../test/support/clients/raw-client.ts';
 import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 
@@ -72,7 +71,7 @@ class Producers {
   async send({ records, partitions }: Written): Promise<void> {
     const again: number[] = [];
     const requests = Array.from(
-      groupBy(partitions, (index) => this.#leaders.get(index)!.port),
+      Map.groupBy(partitions, (index) => this.#leaders.get(index)!.port),
       async ([port, led]) => {
         const topicData = [{ name: TOPIC, partitionData: led.map((index) => ({ index, records })) }];
         const body = { acks: -1, timeoutMs: TIMEOUT_MS / 2, topicData };

@@ -1,6 +1,6 @@
 /** Measures the native libraries, because another build of the same source can be several times slower. */
 import { compress } from '../../src/kafka-protocol/compress.ts';
-import { Codec, canDecompress, decompress } from '../../src/kafka-protocol/compression.ts';
+import { Codec, decompress } from '../../src/kafka-protocol/compression.ts';
 import { crc32c } from '../../src/std/crc32c.ts';
 import { number } from './number-format.ts';
 
@@ -14,7 +14,7 @@ const LEVELS = [
 export function describeNativeRates(): string {
   const orders = Array.from({ length: 3_000 }, (_, id) => ({ id, cents: (id * id) % 9_973 }));
   const input = Buffer.alloc(INPUT_BYTES, JSON.stringify(orders));
-  const codecs = LEVELS.filter(([name]) => canDecompress(Codec[name])).flatMap(([name, level]) => {
+  const codecs = LEVELS.flatMap(([name, level]) => {
     const compressed = compress(Codec[name], input, level);
     return [
       `${name} compression ${rateOf(() => compress(Codec[name], input, level))}`,

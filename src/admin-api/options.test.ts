@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CommandRefusal } from './command-refusal.ts';
 import { flag, integer, listOf, optional, parseOptions, text } from './options.ts';
@@ -18,9 +18,9 @@ test.each([
   expect(() => parseOptions(SHAPE, json)).toThrow(message);
 });
 
-test('throws nothing but a refusal, as any other error would stop the broker', () => {
+test('throws nothing but a refusal, as any other error would stop the broker', async () => {
   const fields = fc.dictionary(fc.constantFrom('topic', 'brokers', 'isConfirmed', 'toString'), fc.jsonValue());
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),

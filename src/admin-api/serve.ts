@@ -7,8 +7,7 @@ import type { OptionShape, OptionsOf } from './options.ts';
 import { parseOptions } from './options.ts';
 
 export type CommandAnswer =
-  | { readonly kind: 'done'; readonly result: object }
-  | { readonly kind: 'refused'; readonly message: string };
+  { readonly kind: 'done'; readonly result: object } | { readonly kind: 'refused'; readonly message: string };
 
 export interface ServeRules {
   /** False sends the client to another broker. */

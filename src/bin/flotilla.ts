@@ -1,4 +1,5 @@
 /** What `flotilla` starts as a process. */
+import './require-node.ts';
 import { createRequire } from 'node:module';
 import { createProgram } from '../cli/program.ts';
 import { applyAllocatorEnvironment } from '../node/tuning/allocator-environment.ts';

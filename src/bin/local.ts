@@ -1,4 +1,5 @@
 /** The bundle behind `flotilla local` and cluster.sh. */
+import './require-node.ts';
 import { Command } from 'commander';
 import { addLocalSubcommands } from '../cli/run/local.ts';
 import { LOCAL_ACTIONS } from '../local/local-actions.ts';

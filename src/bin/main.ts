@@ -34,6 +34,7 @@ import { LogOutput } from '../node/log-output.ts';
 import { descriptorsMax, memoryBytesMax, nodeProcessFacts } from '../node/node-process.ts';
 import { holdProgramFiles } from '../node/program-files.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
+import { missingAllocatorSettings } from '../node/tuning/allocator-environment.ts';
 import { tuneRuntime } from '../node/tuning/tune-runtime.ts';
 import { relativePaths, withAdvice } from '../offline-commands/directory-advice.ts';
 import { volatileDirectories } from '../offline-commands/volatile-directories.ts';
@@ -52,7 +53,6 @@ import { COMMIT, VERSION } from '../std/version.ts';
 import { askReadiness } from './ask-readiness.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
 import { propertyThatFailed } from './listen-advice.ts';
-import { runtimeWarnings } from './runtime-warnings.ts';
 
 /** Two for the WAL, the rest for everything else. */
 const THREADS_MIN = 4;
@@ -198,7 +198,8 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
     `Starting Flotilla ${VERSION}`,
   );
   for (const { warning } of locks) if (warning !== undefined) log.warn(warning);
-  for (const warning of runtimeWarnings()) log.warn(warning);
+  const unset = missingAllocatorSettings().map((setting) => setting.join('='));
+  if (unset.length > 0) log.warn(`glibc will retain freed memory. Set ${unset.join(' ')}`);
   const volatile = volatileDirectories(config);
   for (const warning of volatile) log.warn({ event: 'volatile-storage' }, warning);
   let isEnding = false;

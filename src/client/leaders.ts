@@ -65,7 +65,7 @@ export async function askLeaders<P extends TopicPartition, Answer>(
       outcomes.set(each, answer ?? new Error(`The response of broker ${leader.nodeId} omits ${nameOf(each)}`));
     }
   };
-  for (let open = partitions; open.length > 0; ) {
+  for (let open = partitions; open.length > 0;) {
     const shares = new Map<Leader, P[]>();
     for (const [index, leader] of (await findLeaders(client, open)).entries()) {
       if (leader instanceof Error) outcomes.set(open[index]!, leader);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { type BatchHeader, NOT_STORED, type OutboxBatch, PartitionOutbox } from './partition-outbox.ts';
@@ -55,7 +55,7 @@ function stage() {
   return { outbox, state, send, deliverLate, log: () => stored.flatMap(({ entries }) => entries) };
 }
 
-test('an outbox stores entries once and in order, and reports true outcomes, while requests get lost and limits change', () => {
+test('an outbox stores entries once and in order, and reports true outcomes, while requests get lost and limits change', async () => {
   const kinds = fc.constantFrom(
     'add',
     'add',
@@ -92,7 +92,7 @@ test('an outbox stores entries once and in order, and reports true outcomes, whi
     );
     expect(untrue).toEqual([]);
   });
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
 test('an entry that is too large fails alone, even if the first response to its batch was lost', () => {

@@ -154,7 +154,7 @@ export class Producer {
     const { client, routes } = this.#host;
     const deadlineMs = client.clock.monotonicMs() + client.timeoutMs;
     const lacksRoute = ({ partition }: Writer): boolean => routes.of(partition) === undefined;
-    for (let open = writers; open.length > 0; ) {
+    for (let open = writers; open.length > 0;) {
       const looksUp = open.some(lacksRoute);
       if (looksUp) await this.#lookUp(open);
       await this.#attempt(open);

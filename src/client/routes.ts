@@ -5,7 +5,6 @@
 
 import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
-import { groupBy } from '../std/group-by.ts';
 import { addressOf, type Endpoint, isFinalError, type KafkaClient, type Metadata } from './kafka-client.ts';
 import { RequestError } from './request-error.ts';
 
@@ -49,7 +48,7 @@ export class Routes {
 
   /** The keys are addresses. */
   get byLeader(): ReadonlyMap<string, readonly Route[]> {
-    this.#byLeader ??= groupBy(this.#routes.values(), ({ leader }) => addressOf(leader));
+    this.#byLeader ??= Map.groupBy(this.#routes.values(), ({ leader }) => addressOf(leader));
     return this.#byLeader;
   }
 

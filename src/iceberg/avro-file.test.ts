@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '../std/seeded-random.ts';
 import { AvroFileWriter, openAvroFile } from './avro-file.ts';
@@ -22,7 +22,7 @@ function write(schema: typeof SCHEMA, values: readonly unknown[]): Uint8Array {
 }
 
 describe('AvroFileWriter and openAvroFile()', () => {
-  it('round-trip values, including 64-bit numbers', () => {
+  it('round-trip values, including 64-bit numbers', async () => {
     const long = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(toLong);
     const thing = fc.record(
       {
@@ -34,7 +34,7 @@ describe('AvroFileWriter and openAvroFile()', () => {
       },
       { requiredKeys: ['id', 'inner'] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(thing), (things) => {
         const file = openAvroFile(write(SCHEMA, things));
         expect([...file.blocks(SCHEMA)].flat()).toEqual(things.map((each) => ({ ...each, inner: { ...each.inner } })));

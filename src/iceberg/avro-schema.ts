@@ -1,13 +1,6 @@
 /** The subset of Avro schemas that Iceberg needs, including attributes such as `field-id`. */
 export type AvroSchema =
-  | AvroPrimitive
-  | AvroRecord
-  | AvroArray
-  | AvroMap
-  | AvroFixed
-  | AvroEnum
-  | AvroAnnotated
-  | AvroUnion;
+  AvroPrimitive | AvroRecord | AvroArray | AvroMap | AvroFixed | AvroEnum | AvroAnnotated | AvroUnion;
 
 export type AvroPrimitive = 'null' | 'boolean' | 'int' | 'long' | 'float' | 'double' | 'bytes' | 'string';
 

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseJson, stringifyJson, toLong } from './exact-json.ts';
 
 describe('parseJson() and stringifyJson()', () => {
-  it('preserve 64-bit integers, and otherwise behave like JSON', () => {
+  it('preserve 64-bit integers, and otherwise behave like JSON', async () => {
     const long = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(toLong);
     const leaf = fc.oneof(
       long,
@@ -15,7 +15,7 @@ describe('parseJson() and stringifyJson()', () => {
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(leaf, fc.array(tie('value')), fc.dictionary(fc.string(), tie('value'))),
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(value, (original) => {
         // JSON has no negative zero
         const text = stringifyJson(original);

@@ -1,6 +1,5 @@
 /** Merges manifests, because every reader opens all of them and every commit lists them again. */
 import type { Environment } from '../std/environment.ts';
-import { groupBy } from '../std/group-by.ts';
 import type { LoadedTable } from './catalog.ts';
 import { writeDataManifest } from './data-manifest.ts';
 import { liveEntries, specOf } from './live-entries.ts';
@@ -15,7 +14,7 @@ export const ENTRIES_MAX = 20_000;
 
 export function manifestsToMerge(table: LoadedTable, manifests: readonly ManifestFile[]): ManifestFile[] {
   if (manifests.length < MANIFESTS_MAX) return [];
-  const bySpec = groupBy(
+  const bySpec = Map.groupBy(
     manifests.filter((manifest) => specOf(table, manifest) !== undefined),
     (manifest) => manifest.partition_spec_id,
   );

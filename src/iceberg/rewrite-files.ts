@@ -1,6 +1,5 @@
 /** Chooses small data files to merge, and writes the manifests that replace them. */
 import type { Environment } from '../std/environment.ts';
-import { groupBy } from '../std/group-by.ts';
 import type { LoadedTable } from './catalog.ts';
 import type { DataFile } from './data-file.ts';
 import { writeDataManifest } from './data-manifest.ts';
@@ -90,7 +89,7 @@ export async function planRewrites(
 
 function chooseMerges(files: readonly RewrittenFile[], limits: MergeLimits): RewrittenFile[][] {
   const merges: RewrittenFile[][] = [];
-  for (let left = files; merges.length < MERGES_MAX; ) {
+  for (let left = files; merges.length < MERGES_MAX;) {
     const chosen = new Set(chooseToMerge(left, ({ sizeBytes }) => sizeBytes, limits));
     if (chosen.size === 0) break;
     merges.push([...chosen]);
@@ -207,7 +206,7 @@ export async function replaceFiles(
   for (const [spec, entries] of [...changed]) await write(spec, entries);
   if (missing.size > 0) return undefined;
   const hasFiles = finished.filter(({ files }) => files.length > 0);
-  for (const [specId, group] of groupBy(hasFiles, ({ rewrite }) => rewrite.specId)) {
+  for (const [specId, group] of Map.groupBy(hasFiles, ({ rewrite }) => rewrite.specId)) {
     const spec: PartitionSpec = table.metadata['partition-specs'].find((each) => each['spec-id'] === specId)!;
     const entries = group.flatMap(({ rewrite, files }) =>
       files.map((file) => ({

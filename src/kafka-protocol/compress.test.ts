@@ -10,7 +10,7 @@ import { Codec, decompress } from './compression.ts';
 /** Literals and matches whose lengths and distances lie around the limits of both formats. */
 function sample(random: SeededRandom, sizeBytes: number): Buffer {
   const bytes = Buffer.alloc(sizeBytes);
-  for (let at = 0; at < sizeBytes; ) {
+  for (let at = 0; at < sizeBytes;) {
     const end = Math.min(sizeBytes, at + random.pick([1, 10, 14, 18, 59, 64, 255, 269, 273, 3000]) + random.below(3));
     const distance = random.pick([0, 0, 0, 1, 7, 2047, 2048, 30_000, 65_000]);
     for (; at < end; at++) bytes[at] = distance === 0 || distance > at ? random.below(256) : bytes[at - distance]!;

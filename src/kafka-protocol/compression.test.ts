@@ -1,12 +1,12 @@
 import { createRequire } from 'node:module';
 import { gzipSync } from 'node:zlib';
 import { compress as zstdCompress, decompress as zstdDecompress } from '@cloudpss/zstd';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compressFrameSync } from 'lz4-napi';
 import { describe, expect, it } from 'vitest';
 import { Codec, decompress } from './compression.ts';
 import { ExpansionError, ProtocolError } from './protocol-error.ts';
-import { withEnforcedSizes, zstdOutputBytesMax } from './zstd-frame.ts';
+import { zstdOutputBytesMax } from './zstd-frame.ts';
 
 // The encoder that kafkajs' snappy plugin uses.
 const plugin = createRequire(import.meta.url).resolve('kafkajs-snappy');
@@ -46,8 +46,8 @@ const ZEROES = new Uint8Array(10_000_000);
 
 describe('decompress()', () => {
   for (const [name, codec, encode] of encoders) {
-    it(`decompresses ${name}`, () => {
-      fc.assert(
+    it(`decompresses ${name}`, async () => {
+      await fc.assert(
         fc.property(compressible, (input) => {
           const output = decompress(codec, encode(input), input.length + 1);
           expect(Buffer.compare(output, input)).toBe(0);
@@ -68,8 +68,8 @@ describe('decompress()', () => {
       expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(2_000_000);
     });
 
-    it(`returns bounded output or throws ProtocolError for corrupt ${name}`, () => {
-      fc.assert(
+    it(`returns bounded output or throws ProtocolError for corrupt ${name}`, async () => {
+      await fc.assert(
         fc.property(
           compressible,
           fc.array(fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) }), { maxLength: 4 }),
@@ -199,10 +199,9 @@ describe('zstd', () => {
     expect(decompress(Codec.zstd, frames, 2 ** 24).length).toBe(1_000);
   });
 
-  it('still reads a valid frame whose window was widened', () => {
+  it('reads a frame that is larger than its window', () => {
     // A window of 1 KiB, and three compressed blocks that each repeat a byte 1,000 times.
     const frame = Buffer.from(`28b52ffd8000b80b0000${'240000853e7800'.repeat(2)}250000853e7800`, 'hex');
-    expect(withEnforcedSizes(frame)[5]).toBe(2 << 3);
     expect(Buffer.from(decompress(Codec.zstd, frame, 3000)).toString()).toBe('x'.repeat(3000));
   });
 });

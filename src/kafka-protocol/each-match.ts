@@ -23,7 +23,7 @@ export function eachMatch(block: Uint8Array, visit: MatchVisitor): number {
   positions.fill(0);
   let literalAt = 0;
   let misses = 0;
-  for (let at = 1; at <= startMax; ) {
+  for (let at = 1; at <= startMax;) {
     const word = view.getInt32(at, true);
     const hash = Math.imul(word, 0x9e37_79b1) >>> (32 - HASH_BITS);
     const distance = at - positions[hash]!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FrameParser } from './framing.ts';
 import { ProtocolError } from './protocol-error.ts';
@@ -20,8 +20,8 @@ function parse(parser: FrameParser, ...chunks: readonly Uint8Array[]): string[] 
 }
 
 describe('FrameParser', () => {
-  it('emits the same frames however the stream is split', () => {
-    fc.assert(
+  it('emits the same frames however the stream is split', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 }),
         fc.array(fc.nat({ max: 200 }), { minLength: 1 }),
@@ -30,7 +30,7 @@ describe('FrameParser', () => {
           const parser = new FrameParser();
           const frames: string[] = [];
           let cuts = 0;
-          for (let at = 0; at < stream.length; ) {
+          for (let at = 0; at < stream.length;) {
             // Allow empty chunks, but guarantee progress.
             const length = lengths[cuts++ % lengths.length]! + (cuts > lengths.length ? 1 : 0);
             frames.push(...parse(parser, stream.subarray(at, at + length)));

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../std/crc32c.ts';
 import type { Api } from './api.ts';
@@ -132,8 +132,8 @@ describe('messages', () => {
     );
   });
 
-  it('that are corrupt yield a ProtocolError or a value bounded by their size', () => {
-    fc.assert(
+  it('that are corrupt yield a ProtocolError or a value bounded by their size', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...goldens.filter(({ kind }) => kind !== 'default')),
         fc.array(fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) }), { minLength: 1, maxLength: 6 }),
@@ -181,7 +181,7 @@ function countValues(value: unknown): number {
 }
 
 describe('any value', () => {
-  it('round-trips in every version', () => {
+  it('round-trips in every version', async () => {
     const versions = [...messages.values()].flatMap((message) =>
       Array.from({ length: message.versions.max - message.versions.min + 1 }, (_, at) => ({
         message,
@@ -189,7 +189,7 @@ describe('any value', () => {
       })),
     );
     for (const { message, version } of versions) {
-      fc.assert(
+      await fc.assert(
         fc.property(arbitraryOf(message.fields, version), (value) => {
           const bytes = Buffer.concat(message.encode(value as Encodable<Fields>, version));
           expect(comparable(message.decode(bytes, version))).toEqual(comparable(value));
@@ -304,8 +304,8 @@ describe('record batches', () => {
     for (let codec = 0; codec <= 4; codec++) expect(canDecompress(codec)).toBe(true);
   });
 
-  it('that are corrupt after the checksum field yield records or a ProtocolError', () => {
-    fc.assert(
+  it('that are corrupt after the checksum field yield records or a ProtocolError', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...batches.filter(({ name }) => !name.endsWith('large'))),
         fc.array(fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) }), { minLength: 1, maxLength: 4 }),

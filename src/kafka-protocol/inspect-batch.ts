@@ -158,9 +158,6 @@ function headerFault(batch: RecordBatch, limits: InspectionLimits): Inspection |
   if (recordCount * RECORD_BYTES_MIN > batch.records.length * EXPANSION_MAX[codec]!) {
     return refused(ErrorCode.INVALID_RECORD, `${recordCount} records cannot fit in ${batch.records.length} bytes`);
   }
-  if (mustWalk(batch, limits) && !canDecompress(codec)) {
-    return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, `Compression codec ${codec} is not available here`);
-  }
   return undefined;
 }
 

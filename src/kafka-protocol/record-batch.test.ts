@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ProtocolError } from './protocol-error.ts';
 import { iterateBatches, RECORD_BATCH_HEADER_BYTES, RecordBatch, stampedHeader } from './record-batch.ts';
@@ -28,8 +28,8 @@ const newRecord = fc.record({
 });
 
 describe('encodeRecordBatch()', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(fc.array(newRecord, { minLength: 1, maxLength: 200 }), fc.nat(2 ** 40), (records, baseOffset) => {
         const batch = RecordBatch.at(encodeRecordBatch(records, { baseOffset }))!;
         expect(batch.isCrcValid()).toBe(true);

@@ -147,7 +147,7 @@ export class RecordBatch {
 
 /** Stops at a truncated batch, which may end a Fetch response. Throws {@link ProtocolError} on invalid bytes. */
 export function* iterateBatches(bytes: Uint8Array): Generator<RecordBatch, void, undefined> {
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const batch = RecordBatch.at(bytes, position);
     if (batch === undefined) return;
     yield batch;

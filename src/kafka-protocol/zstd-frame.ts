@@ -11,13 +11,10 @@ const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
 /** No block decompresses to more than this. */
 const BLOCK_BYTES_MAX = 128 * 1024;
-const WINDOW_LOG_MIN = 10;
 
 interface Frame {
   readonly start: number;
   readonly end: number;
-  /** Undefined if the window is the declared size. */
-  readonly windowAt: number | undefined;
   readonly declared: number | undefined;
   /** The most bytes that its blocks can produce. */
   readonly blocks: number;
@@ -42,31 +39,6 @@ export function zstdFrames(input: Uint8Array, framesMax: number): Uint8Array[] {
   return frames;
 }
 
-/**
- * A streaming decoder stops at a frame's declared size only if the window is at least that large. Otherwise it first
- * decodes all blocks. So this widens the window, in a copy, of each frame that could produce far more than it declares.
- */
-export function withEnforcedSizes(input: Uint8Array): Uint8Array {
-  let output = input;
-  forEachFrame(input, ({ windowAt, declared, blocks }) => {
-    if (windowAt === undefined || declared === undefined || blocks <= 2 * declared) return;
-    const exponent = Math.ceil(Math.log2(declared)) - WINDOW_LOG_MIN;
-    if (input[windowAt]! >>> 3 >= exponent) return;
-    if (output === input) output = new Uint8Array(input);
-    output[windowAt] = exponent << 3;
-  });
-  return output;
-}
-
-/** Adds the content size to a frame without a dictionary, if a streaming encoder has left it out. */
-export function withDeclaredSize(frame: Uint8Array, sizeBytes: number): Uint8Array {
-  if ((frame[4]! & 0xe0) !== 0) return frame;
-  const declaring = Buffer.concat([frame.subarray(0, 6), Buffer.alloc(4), frame.subarray(6)]);
-  declaring[4]! |= 0x80;
-  declaring.writeUInt32LE(sizeBytes, 6);
-  return declaring;
-}
-
 function forEachFrame(input: Uint8Array, visit: (frame: Frame) => void): void {
   const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
   let at = 0;
@@ -86,11 +58,11 @@ function forEachFrame(input: Uint8Array, visit: (frame: Frame) => void): void {
     if (magic !== MAGIC) throw malformed('no frame');
     const descriptor = view.getUint8(take(1));
     const isSingleSegment = (descriptor & 0x20) !== 0;
-    const windowAt = isSingleSegment ? undefined : take(1);
+    if (!isSingleSegment) take(1);
     take([0, 1, 2, 4][descriptor & 3]!);
     const declared = contentSize(view, descriptor >>> 6, isSingleSegment, take);
     let blocks = 0;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const header = take(3);
       const word = view.getUint16(header, true) | (view.getUint8(header + 2) << 16);
       isLast = (word & 1) !== 0;
@@ -102,7 +74,7 @@ function forEachFrame(input: Uint8Array, visit: (frame: Frame) => void): void {
     }
     if ((descriptor & 0x04) !== 0) take(4);
     if (declared !== undefined && declared > blocks) throw malformed(`${declared} bytes declared, ${blocks} possible`);
-    visit({ start, end: at, windowAt, declared, blocks });
+    visit({ start, end: at, declared, blocks });
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * The bug: after its first response, each connection checks its empty queue of requests every millisecond. The timer's
- * delay is negative, for which Node 24 prints a TimeoutNegativeWarning.
+ * delay is negative, for which Node prints a TimeoutNegativeWarning.
  */
 import type { Cluster, ConnectionPool } from './internals.ts';
 

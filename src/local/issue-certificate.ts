@@ -1,6 +1,6 @@
 /** Issues X.509 certificates with P-256 keys, for local clusters and tests only. */
 import 'reflect-metadata';
-import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
+import { createPrivateKey, KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 
@@ -29,7 +29,7 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 export async function issueCertificate(options: CertificateOptions): Promise<Issued> {
   const { issuer, validFromMs, validToMs } = options;
-  const { privateKey, publicKey } = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
+  const { privateKey, publicKey } = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
   const subject = new x509.Name(options.subject.map(([attribute, value]) => ({ [attribute]: [value] })));
   const parent = issuer && new x509.X509Certificate(issuer.certificate);
   const certificate = await x509.X509CertificateGenerator.create({
@@ -69,9 +69,9 @@ export async function issueRevocationList(
   return `${x509.PemConverter.encode(list.rawData, 'X509 CRL')}\n`;
 }
 
-function signingKeyOf({ key }: Issued): Promise<webcrypto.CryptoKey> {
+function signingKeyOf({ key }: Issued): ReturnType<typeof crypto.subtle.importKey> {
   const bytes = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
-  return webcrypto.subtle.importKey('pkcs8', bytes, ALGORITHM, false, ['sign']);
+  return crypto.subtle.importKey('pkcs8', bytes, ALGORITHM, false, ['sign']);
 }
 
 function usesOf({

@@ -29,7 +29,7 @@ export async function openInput(path: string): Promise<Input> {
 
 /** Stops at `size`, so that each pass over a growing file reads the same bytes. */
 async function* fileChunks(file: FileHandle, size: number): AsyncGenerator<Buffer> {
-  for (let position = 0; position < size; ) {
+  for (let position = 0; position < size;) {
     const buffer = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, size - position));
     const { bytesRead } = await file.read({ buffer, position });
     if (bytesRead === 0) throw new Error('The file was truncated while it was being read');

@@ -41,7 +41,7 @@ export async function pack({ body, bytes }: ThreadMessage, givesAway: boolean): 
   let turnEnd = BYTES_PER_TURN;
   for (const [index, piece] of bytes.entries()) {
     if (lengths[index] === -1) continue;
-    for (let from = 0; from < piece.length; ) {
+    for (let from = 0; from < piece.length;) {
       const part = piece.subarray(from, from + BYTES_PER_TURN);
       copied.set(part, at);
       from += part.length;

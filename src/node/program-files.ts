@@ -16,7 +16,7 @@ export interface ProgramFiles {
   readonly addons: Record<string, string>;
 }
 
-const NATIVE_PACKAGES = ['@node-rs/crc32', '@toondepauw/node-zstd'];
+const NATIVE_PACKAGES = ['@node-rs/crc32'];
 const inherited = (workerData as { programFiles?: ProgramFiles } | null)?.programFiles;
 
 export const programFiles: ProgramFiles = inherited ?? { bundles: {}, addons: {} };

@@ -27,7 +27,7 @@ export function serveThread(
   port.on('message', async (message: PackedMessage) => {
     try {
       const packed = await pack(await answer(unpack(message)), true);
-      port.postMessage({ kind: 'answered', message: packed.message } satisfies ThreadAnswer, packed.transfer);
+      port.postMessage({ kind: 'answered', message: packed.message } satisfies ThreadAnswer, [...packed.transfer]);
     } catch (error) {
       const reason = messageOf(error);
       port.postMessage({ kind: 'failed', reason } satisfies ThreadAnswer);

@@ -21,7 +21,7 @@ export async function* bareBatches(
   let isCompacted = files.some(({ generation }) => generation > 0);
   /** The file of the last batch, and how much of it follows that batch. */
   let last: { readonly file: LogFile; readonly unreadBytes: number } | undefined;
-  for (const left = [...files]; left.length > 0; ) {
+  for (const left = [...files]; left.length > 0;) {
     // An interrupted compaction leaves files that overlap. Only the originals have the markers of their records.
     const adjacent = left.findIndex(({ baseOffset }) => baseOffset === nextOffset);
     const file = left.splice(Math.max(0, adjacent), 1)[0]!;

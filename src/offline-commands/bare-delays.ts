@@ -1,6 +1,5 @@
 /** Partition files have no configs, so only their records show how long a topic's delays were. */
 import { runAtIn } from '../kafka-protocol/run-at-header.ts';
-import { groupBy } from '../std/group-by.ts';
 import type { BarePartition } from './bare-partitions.ts';
 
 export interface DelayedTopic {
@@ -14,7 +13,7 @@ export interface DelayedTopic {
 
 export async function bareDelays(partitions: readonly BarePartition[], nowMs: number): Promise<DelayedTopic[]> {
   const topics: DelayedTopic[] = [];
-  for (const [topic, own] of groupBy(partitions, (each) => each.topic)) {
+  for (const [topic, own] of Map.groupBy(partitions, (each) => each.topic)) {
     const found = { topic, scheduled: 0, delayMs: 0, hasMalformed: false };
     for (const partition of own) {
       for await (const records of partition.records()) {

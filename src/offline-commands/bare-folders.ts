@@ -7,7 +7,6 @@ import { type ReplicaFolder, replicaFolders } from '../broker/salvage/replica-fi
 import { isInternalTopic } from '../kafka-protocol/internal-topics.ts';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import type { Disk } from '../std/disk.ts';
-import { groupBy } from '../std/group-by.ts';
 
 export interface BareFolder extends ReplicaFolder {
   readonly disk: Disk;
@@ -30,7 +29,7 @@ export async function bareFolders(
   const directories = await openAll(paths);
   // A broker that was offline or lagging has missed deletions.
   const deleted = new Set(directories.flatMap(({ deletedTopicIds }) => deletedTopicIds));
-  const starts = groupBy(
+  const starts = Map.groupBy(
     directories.flatMap(({ logStarts }) => logStarts),
     keyOf,
   );

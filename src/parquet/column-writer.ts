@@ -167,7 +167,7 @@ export class ColumnWriter {
     at += 4;
     if (length < CALL_BYTES_MIN) {
       const bytes = this.#bytes;
-      for (let from = start; from < end; ) bytes[at++] = source[from++]!;
+      for (let from = start; from < end;) bytes[at++] = source[from++]!;
     } else {
       this.#bytes.set(length === source.length ? source : source.subarray(start, end), at);
     }

@@ -105,7 +105,7 @@ export function decodeLevels(bytes: Uint8Array, max: number, count: number): Uin
     if (byte === undefined) throw new ParquetError('The levels of a page are truncated');
     return byte;
   };
-  for (let filled = 0; filled < count; ) {
+  for (let filled = 0; filled < count;) {
     let header = 0;
     let factor = 1;
     let byte = next();

@@ -1,5 +1,5 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fromBigEndian, toBigEndian } from '../std/big-endian.ts';
 import type { ValueType } from '../std/column-types.ts';
@@ -75,9 +75,9 @@ describe('ParquetWriter', () => {
     headers,
   ];
 
-  it('round-trips rows over several row groups', () => {
+  it('round-trips rows over several row groups', async () => {
     const rows = fc.array(row, { minLength: 1, maxLength: 150 });
-    fc.assert(
+    await fc.assert(
       fc.property(rows, fc.constantFrom(1, 5000, 2 ** 20), (given, rowGroupBytes) => {
         const file = write(
           columns,
@@ -135,7 +135,7 @@ describe('ParquetWriter', () => {
     );
   });
 
-  it('writes decimals of every precision, with the bounds that manifests need', () => {
+  it('writes decimals of every precision, with the bounds that manifests need', async () => {
     const decimals = fc.integer({ min: 1, max: 38 }).chain((precision) => {
       const max = 10n ** BigInt(precision) - 1n;
       return fc.tuple(
@@ -143,7 +143,7 @@ describe('ParquetWriter', () => {
         fc.array(fc.bigInt({ min: -max, max }), { minLength: 1 }),
       );
     });
-    fc.assert(
+    await fc.assert(
       fc.property(decimals, ([type, values]) => {
         const fill = (writer: ParquetWriter) => {
           for (const value of values) {

@@ -4,7 +4,6 @@ import type { LogRecord } from '../kafka-protocol/records.ts';
 import { runAtIn } from '../kafka-protocol/run-at-header.ts';
 import { assert } from '../std/assert.ts';
 import type { Clock, Timers } from '../std/environment.ts';
-import { groupBy } from '../std/group-by.ts';
 import { judge } from './job-errors.ts';
 import { handBack, type Lock } from './partition-locks.ts';
 import type { GroupRules } from './prepare-queue.ts';
@@ -208,7 +207,7 @@ function jobOf(
   { timestamp, key, value, headers }: LogRecord,
 ): Job {
   const named = Array.from(
-    groupBy(headers, (header) => header.key),
+    Map.groupBy(headers, (header) => header.key),
     ([name, same]) => {
       const values = same.map((header) => Buffer.from(header.value ?? []));
       return [name, values.length === 1 ? values[0] : values];

@@ -17,13 +17,12 @@ import {
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { assert } from '../std/assert.ts';
 import type { Clock } from '../std/environment.ts';
-import { groupBy } from '../std/group-by.ts';
 import type { Clients } from './clients.ts';
 import { LeaderLink } from './leader-link.ts';
 import { RENEWAL_MS_MAX, renewalIntervalMs } from './lock-times.ts';
-import type { Membership } from './membership.ts';
+import type { Member, Membership } from './membership.ts';
 import { outageError } from './outage-error.ts';
-import type { Batch, Lock, LockHolder, LockTerms, PartitionLocks } from './partition-locks.ts';
+import type { Batch, Lock, LockTerms, PartitionLocks } from './partition-locks.ts';
 import type { GroupRules } from './prepare-queue.ts';
 
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -37,7 +36,7 @@ const DEPOSED: readonly number[] = [
   ErrorCode.UNKNOWN_TOPIC_ID,
 ];
 
-export interface SessionHost extends LockHolder {
+export interface SessionHost extends Member {
   readonly clock: Clock;
   readonly rules: GroupRules;
   readonly membership: Membership;
@@ -297,7 +296,7 @@ export class LeaderSession {
 
   #bodyWith(parts: readonly Part[]): EncodableRequestOf<typeof shareAcknowledgeApi> {
     const topics = Array.from(
-      groupBy(parts, ({ locks }) => locks.target.topicId),
+      Map.groupBy(parts, ({ locks }) => locks.target.topicId),
       ([topicId, same]) => ({
         topicId,
         partitions: same.map(({ locks, batches = [], claimed = null }) => ({

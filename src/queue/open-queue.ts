@@ -1,6 +1,5 @@
 /** Puts a queue together from its writer and its other methods. */
 
-import { DISPOSE } from '../std/dispose.ts';
 import { QueueWriter } from './adding/queue-writer.ts';
 import { type ClientMachine, clientsFor } from './clients.ts';
 import { countJobs } from './groups/count-jobs.ts';
@@ -26,5 +25,5 @@ export async function openQueueOn(machine: ClientMachine, options: QueueOptions)
     close,
     ...scheduleMethods(calls, options.topic),
   };
-  return { ...methods, [DISPOSE]: close } as OpenQueue;
+  return { ...methods, [Symbol.asyncDispose]: close } as OpenQueue;
 }

@@ -15,7 +15,7 @@ const TERMS = { sentMs: 0, durationMs: 30_000, mayRenew: true, isLease: false, d
 function acquire(records: Uint8Array, lastOffset: number) {
   const errors: string[] = [];
   const member = { groupId: 'g', memberId: 'm', topic: 'jobs', report: ({ message }: Error) => errors.push(message) };
-  const locks = new PartitionLocks({ topicId: 'id', partition: 0 }, { ...member, giveUp: () => expect.unreachable() });
+  const locks = new PartitionLocks({ topicId: 'id', partition: 0 }, member);
   const fetched = { records, acquiredRecords: [{ firstOffset: 0, lastOffset, deliveryCount: 1, isSuspect: false }] };
   return { locks, errors, fetched, jobs: locks.acquire(fetched, TERMS) };
 }

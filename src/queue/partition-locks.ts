@@ -1,7 +1,6 @@
 /** The records of one partition that the worker has acquired, until their acknowledgements are confirmed. */
 import { RequestError } from '../client/request-error.ts';
 import type { Target } from '../client/routes.ts';
-import { Codec, canDecompress } from '../kafka-protocol/compression.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { ACKNOWLEDGE_TYPE, type Failure, type LockedRange } from '../kafka-protocol/messages/share-fetch.ts';
 import { iterateBatches, type RecordBatch } from '../kafka-protocol/record-batch.ts';
@@ -19,8 +18,6 @@ const OUTCOME_KEPT_MS = 3_600_000;
 const NOT_AN_ATTEMPT: Failure = { reason: '', delayMs: 0, isAttempt: false };
 /** A limited group gets the job's permit back. */
 const NOT_STARTED: Failure = { ...NOT_AN_ATTEMPT, delayMs: -1 };
-const NO_ZSTD =
-  'The worker takes no more jobs, because they are compressed with zstd. Use Node.js 22.15 or later, or install @toondepauw/node-zstd beside the bundle';
 
 /** What the leader gives its locks. */
 export interface LockTerms extends Grant {
@@ -57,11 +54,6 @@ export interface Batch {
   readonly failure: Failure | undefined;
 }
 
-export interface LockHolder extends Member {
-  /** The worker cannot run these jobs, and must leave them to others. */
-  readonly giveUp: (error: Error) => void;
-}
-
 interface Fetched {
   readonly records: Uint8Array | null;
   readonly acquiredRecords: readonly (LockedRange & { readonly isSuspect: boolean })[];
@@ -77,14 +69,14 @@ export class PartitionLocks {
   /** The session that made the latest claim, until it fails. What others receive for this partition is ignored. */
   owner: object | undefined;
   readonly #name: string;
-  readonly #holder: LockHolder;
+  readonly #holder: Member;
   readonly #locks = new Map<number, Lock>();
   #isClaiming = false;
   /** The locks in the request in flight, each with the outcome that was sent. Without one, it is a renewal. */
   #sent: (readonly [Lock, Lock['outcome']])[] = [];
   #decoded: { readonly bytes: Uint8Array; readonly records: readonly LogRecord[] }[] = [];
 
-  constructor({ topicId, partition }: Target, holder: LockHolder) {
+  constructor({ topicId, partition }: Target, holder: Member) {
     this.target = { topicId, partition };
     this.#name = `${holder.topic}-${partition}`;
     this.#holder = holder;
@@ -260,17 +252,14 @@ export class PartitionLocks {
     return decoded.records;
   }
 
-  /** A missing codec is this worker's fault, and must not use up the jobs' attempts. */
-  #releaseUnreadable({ baseOffset, lastOffset, codec }: RecordBatch, acquired: readonly Lock[], error: unknown): void {
-    const lacksCodec = codec === Codec.zstd && !canDecompress(codec);
+  #releaseUnreadable({ baseOffset, lastOffset }: RecordBatch, acquired: readonly Lock[], error: unknown): void {
     const reason = `Offsets ${baseOffset} to ${lastOffset} of ${this.#name} cannot be read. ${messageOf(error)}`;
     for (const lock of acquired) {
       if (lock.outcome !== 'gap' || lock.offset < baseOffset || lock.offset > lastOffset) continue;
       lock.outcome = 'release';
-      lock.failure = lacksCodec ? NOT_AN_ATTEMPT : { reason, delayMs: -1, isAttempt: true };
+      lock.failure = { reason, delayMs: -1, isAttempt: true };
     }
-    if (lacksCodec) this.#holder.giveUp(new Error(NO_ZSTD));
-    else this.#holder.report(new Error(reason));
+    this.#holder.report(new Error(reason));
   }
 }
 

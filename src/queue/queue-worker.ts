@@ -3,7 +3,6 @@ import type { KafkaClient } from '../client/kafka-client.ts';
 import { Routes } from '../client/routes.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
-import { DISPOSE } from '../std/dispose.ts';
 import { entryOf } from '../std/entry-of.ts';
 import type { TimerHandle } from '../std/environment.ts';
 import { bootstrapOf, type ClientMachine, type Clients, clientsFor, suggestSecurity } from './clients.ts';
@@ -107,10 +106,6 @@ export class QueueWorker {
       locksOf: (target) =>
         entryOf(this.#locks, `${target.topicId} ${target.partition}`, () => new PartitionLocks(target, this.#host)),
       run: (lock, record) => this.#run(lock, record),
-      giveUp: (error) => {
-        this.#enter('failed');
-        report(error);
-      },
     };
   }
 
@@ -128,11 +123,11 @@ export class QueueWorker {
       pause: () => this.#enter('paused'),
       resume: () => this.#enter('running'),
       stop: (options?: unknown) => this.#stop(Object(options)),
-      [DISPOSE]: () => this.#stop({}),
+      [Symbol.asyncDispose]: () => this.#stop({}),
     } as Worker;
   }
 
-  #enter(phase: 'running' | 'paused' | 'failed' | 'stopping'): void {
+  #enter(phase: 'running' | 'paused' | 'stopping'): void {
     const isFinal = this.#phase !== 'running' && this.#phase !== 'paused';
     if (phase === this.#phase || (isFinal && phase !== 'stopping')) return;
     this.#phase = phase;

@@ -16,7 +16,7 @@ export { AddJobError } from './adding/add-call.ts';
 export { RejectJobError, RetryJobError } from './job-errors.ts';
 
 const NAME = 'flotilla.queue.job';
-const traces = tracingChannel<unknown, JobTrace>(NAME);
+const traces = tracingChannel<object, JobTrace>(NAME);
 /** The async context in which the module was loaded. It has nothing of `startWorker`'s caller, or of any job. */
 const cleanContext = new AsyncResource(NAME);
 const newContext = (): AsyncResource => new AsyncResource(NAME);

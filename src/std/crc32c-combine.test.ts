@@ -1,20 +1,20 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from './crc32c.ts';
 import { crc32cShifted } from './crc32c-combine.ts';
 
 describe('crc32cShifted()', () => {
-  it('makes the checksum of a whole from those of its parts', () => {
+  it('makes the checksum of a whole from those of its parts', async () => {
     const bytes = fc.uint8Array({ maxLength: 700, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, bytes, (a, b) => {
         expect((crc32cShifted(crc32c(a), b.length) ^ crc32c(b)) >>> 0).toBe(crc32c(Buffer.concat([a, b])));
       }),
     );
   });
 
-  it('accepts any seed as the checksum of a preceding part', () => {
-    fc.assert(
+  it('accepts any seed as the checksum of a preceding part', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 700, size: 'max' }), fc.nat(0xffff_ffff), (bytes, seed) => {
         expect((crc32cShifted(seed, bytes.length) ^ crc32c(bytes)) >>> 0).toBe(crc32c(bytes, seed));
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c, crc32cPortable } from './crc32c.ts';
 
@@ -21,8 +21,8 @@ describe('crc32c()', () => {
     });
   }
 
-  it('gives the same checksum natively and portably, whole or in pieces', () => {
-    fc.assert(
+  it('gives the same checksum natively and portably, whole or in pieces', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 700, size: 'max' }), fc.nat(), (bytes, at) => {
         const cut = bytes.length === 0 ? 0 : at % bytes.length;
         const whole = crc32c(bytes);

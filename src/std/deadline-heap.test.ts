@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DeadlineHeap, DeadlineTimer } from './deadline-heap.ts';
 
 describe('DeadlineHeap', () => {
-  it('fires exactly the due deadlines, earliest first, after any rescheduling', () => {
+  it('fires exactly the due deadlines, earliest first, after any rescheduling', async () => {
     const move = fc.record({
       timer: fc.nat(19),
       deadlineMs: fc.oneof(fc.nat(100), fc.constant(Number.POSITIVE_INFINITY)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(move, { maxLength: 200 }), fc.nat(100), (moves, nowMs) => {
         const heap = new DeadlineHeap();
         const fired: number[] = [];

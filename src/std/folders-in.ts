@@ -6,7 +6,7 @@ const BEHIND_SLASH = '0';
 /** The names directly below `prefix`, which is empty or ends with a slash. Costs one request per name. */
 export async function foldersIn(store: ObjectStore, prefix: string): Promise<string[]> {
   const names: string[] = [];
-  for (let after = prefix; ; ) {
+  for (let after = prefix; ;) {
     const { objects } = await store.list(prefix, after);
     const key = objects[0]?.key.slice(prefix.length);
     if (key === undefined) return names;

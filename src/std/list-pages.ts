@@ -6,7 +6,7 @@ export async function* listPages(
   prefix: string,
   after = prefix,
 ): AsyncGenerator<readonly StoredObject[]> {
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     const { objects, isLast } = await store.list(prefix, last);
     yield objects;
     if (isLast) return;

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { checkObjectKey, compareObjectKeys } from './object-key.ts';
 
-it('orders keys by their UTF-8 bytes', () => {
+it('orders keys by their UTF-8 bytes', async () => {
   const character = fc.constantFrom('a', '\u07ff', '\ud7ff', '\ue000', '\uffff', '\u{10000}', '\u{10ffff}');
   const key = fc.array(character, { maxLength: 4 }).map((characters) => characters.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, (a, b) => {
       expect(Math.sign(compareObjectKeys(a, b))).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)));
     }),

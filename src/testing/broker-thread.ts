@@ -16,7 +16,7 @@ export class BrokerThread {
     // The runner's flags would load its hooks and transforms once more.
     this.#worker = new Worker(program, { execArgv: [] });
     this.#worker.on('message', (message: ToCaller) => this.#receive(message));
-    this.#worker.on('error', (error) => this.#ended(error.stack ?? error.message));
+    this.#worker.on('error', (error: Error) => this.#ended(error.stack ?? error.message));
     this.#worker.on('exit', (code) => this.#ended(`exit code ${code}`));
     this.#worker.unref();
   }

@@ -4,8 +4,7 @@ import type { LogRecord } from '../kafka-protocol/records.ts';
 import type { Cluster } from './testing.d.cts';
 
 export type Method =
-  | Exclude<keyof Cluster, 'brokers' | 'bootstrapServers' | 'schemaRegistry' | 'schemaRegistries' | symbol>
-  | 'endFault';
+  Exclude<keyof Cluster, 'brokers' | 'bootstrapServers' | 'schemaRegistry' | 'schemaRegistries' | symbol> | 'endFault';
 
 export interface Call {
   readonly cluster: number;

@@ -1,4 +1,3 @@
-import { DISPOSE } from '../std/dispose.ts';
 import type { BrokerThread } from './broker-thread.ts';
 import type { Addresses, FaultHandle, Method, PartitionRecord } from './messages.ts';
 import type { Cluster, ClusterOptions, Fault, Read, StoredRecord, Wait } from './testing.d.cts';
@@ -58,7 +57,7 @@ function clusterIn(thread: BrokerThread, cluster: number, { brokers, registries 
         return Atomics.load(hits, 0);
       },
       end,
-      [DISPOSE]: end,
+      [Symbol.asyncDispose]: end,
     };
   }
 
@@ -93,7 +92,7 @@ function clusterIn(thread: BrokerThread, cluster: number, { brokers, registries 
     advanceTime: (by) => call('advanceTime', { by }),
     openConsole: () => call('openConsole', {}),
     stop,
-    [DISPOSE]: stop,
+    [Symbol.asyncDispose]: stop,
   };
 }
 

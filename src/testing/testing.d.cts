@@ -9,8 +9,7 @@ export type Data = string | Uint8Array | null;
 
 /** The number of partitions, or all settings. */
 export type Topic =
-  | number
-  | { partitions?: number | undefined; replicas?: number | undefined; configs?: Configs | undefined };
+  number | { partitions?: number | undefined; replicas?: number | undefined; configs?: Configs | undefined };
 
 export interface Options {
   /** These topics have leaders when the start resolves. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../std/crc32c.ts';
 import { SeededRandom } from '../std/seeded-random.ts';
@@ -39,8 +39,8 @@ function seal(payload: Uint8Array, position: number, segmentBytes: number, cuts:
 }
 
 describe('FlushBuffer', () => {
-  it('round-trips any payload, both from the flush and from the originals in memory', () => {
-    fc.assert(
+  it('round-trips any payload, both from the flush and from the originals in memory', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 90_000 }), fc.nat(), fc.nat(6), (length, seed, pieces) => {
         const random = new SeededRandom(seed);
         const payload = random.bytes(length);

@@ -53,7 +53,7 @@ export class FrameReader {
       // A moved entry has its new location immediately, but its bytes arrive only with the next flush.
       await this.#settled();
       const entries: Entry[] = [];
-      for (let i = 0; i < frames.length; ) {
+      for (let i = 0; i < frames.length;) {
         let end = i + 1;
         const first = frames[i]!;
         while (end < frames.length && joins(first, frames[end - 1]!, frames[end]!)) end++;

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LocationLog } from './location-log.ts';
 
 describe('LocationLog', () => {
-  it('behaves like an array of locations', () => {
+  it('behaves like an array of locations', async () => {
     const operation = fc.oneof(
       {
         weight: 5,
@@ -32,7 +32,7 @@ describe('LocationLog', () => {
         arbitrary: fc.record({ kind: fc.constant('reset' as const), next: fc.integer({ min: 1, max: 5000 }) }),
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 30 }), (operations) => {
         const log = new LocationLog();
         let first = 1;

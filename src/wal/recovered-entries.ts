@@ -32,7 +32,7 @@ export class RecoveredEntries {
     const kept = new Uint8Array(Buffer.allocUnsafeSlow(keptBytes).buffer);
     const shifts = new Int32Array(wanted.length).fill(-1);
     let length = 0;
-    for (let first = 0; first < wanted.length; ) {
+    for (let first = 0; first < wanted.length;) {
       let end = first;
       while (wanted[end] === 1) shifts[end++] = first * BLOCK_BYTES - length;
       if (end === first) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { logIndex, replicaId, term } from '../std/brands.ts';
 import { decodeTableRow, encodeTableRow, type TableRow } from './table-row.ts';
@@ -7,7 +7,7 @@ const safe = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const bytes = fc.uint8Array({ maxLength: 100 });
 
 describe('encodeTableRow()', () => {
-  it('round-trips any row', () => {
+  it('round-trips any row', async () => {
     const row: fc.Arbitrary<TableRow> = fc.record({
       descriptor: bytes,
       hardState: fc.record({
@@ -29,7 +29,7 @@ describe('encodeTableRow()', () => {
         { nil: undefined },
       ),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(row, (value) => {
         expect(decodeTableRow(encodeTableRow(value))).toEqual(value);
       }),

@@ -285,7 +285,7 @@ class Run {
       expect(replica.damage).toBeUndefined();
       const { replicaId: id, descriptor, hardState, checkpoint, lastIndex, commitHint: committed } = replica;
       const entries: Entry[] = [];
-      for (let next = (checkpoint?.index ?? 0) + 1; next <= lastIndex; ) {
+      for (let next = (checkpoint?.index ?? 0) + 1; next <= lastIndex;) {
         const read = this.wal.readEntries(id, logIndex(next), lastIndex, 10_000);
         const batch = read instanceof Promise ? await this.fixture.time.settle(read) : read;
         entries.push(...batch);

@@ -491,8 +491,8 @@ export const CANARIES: readonly Canary[] = [
     bug: 'A replica applies what it has not flushed itself',
     harness: 'core',
     file: 'src/raft/core/replica.ts',
-    find: 'return this.#commitIndex < persistedIndex ? this.#commitIndex : persistedIndex;',
-    replace: 'return persistedIndex >= 0 ? this.#commitIndex : persistedIndex;',
+    find: 'return Math.min(this.#commitIndex, this.durability.persistedIndex) as LogIndex;',
+    replace: 'return this.#commitIndex;',
   },
   {
     name: 'leader-decides-early',

@@ -52,7 +52,7 @@ class Client {
 
   constructor() {
     this.#socket = connect(cluster.kafkaPort(1), '127.0.0.1');
-    this.#socket.on('data', (chunk) => this.#parser.push(chunk, (frame) => this.#frame?.(frame)));
+    this.#socket.on('data', (chunk: Buffer) => this.#parser.push(chunk, (frame) => this.#frame?.(frame)));
     this.#socket.on('error', () => {});
     this.#socket.on('close', () => {
       this.isClosed = true;

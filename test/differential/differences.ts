@@ -1,6 +1,5 @@
 /** Finds the ways in which the repaired run of a program was worse than the plain one. */
 import kafkajs from 'kafkajs';
-import { groupBy } from '../../src/std/group-by.ts';
 import { FAR_MS } from '../support/shaped-link.ts';
 import { labelOf, type Mode } from './application.ts';
 import type { Call, Program } from './programs.ts';
@@ -87,7 +86,7 @@ function reordered(comparison: Comparison, program: Program): string | undefined
     (each) => keyOf(step.calls, each) !== null && isRepeated(step.calls[callOf(each)]!),
   );
   const lastCopies = keyed.filter((each, at) => keyed.findLastIndex((other) => nameOf(other) === nameOf(each)) === at);
-  const byKey = groupBy(lastCopies, (each) => `${each.topic} ${each.partition} ${keyOf(step.calls, each)}`);
+  const byKey = Map.groupBy(lastCopies, (each) => `${each.topic} ${each.partition} ${keyOf(step.calls, each)}`);
   const sequences = step.kind === 'sends' && step.pace === 'awaited' ? partitionsOf(lastCopies) : byKey.values();
   for (const records of sequences) {
     const at = records.findIndex((each, at) => at > 0 && callOf(each) < callOf(records[at - 1]!));
@@ -97,7 +96,7 @@ function reordered(comparison: Comparison, program: Program): string | undefined
 }
 
 function partitionsOf(stored: readonly Stored[]): Iterable<Stored[]> {
-  return groupBy(stored, ({ topic, partition }) => `${topic} ${partition}`).values();
+  return Map.groupBy(stored, ({ topic, partition }) => `${topic} ${partition}`).values();
 }
 
 function keyOf(calls: readonly Call[], record: Stored): number | null {

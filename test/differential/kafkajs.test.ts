@@ -1,5 +1,5 @@
 /** The long form is `PROGRAMS=1000 FAST_CHECK_SEED=N npx vitest run test/differential`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Difference, differencesIn } from './differences.ts';
 import { type Program, programs } from './programs.ts';
@@ -19,10 +19,8 @@ async function differencesOf(program: Program): Promise<Difference[]> {
 }
 
 // Shrinking would take a cluster for each attempt, and the programs are small already.
-test.concurrent.each(fc.sample(programs, PROGRAMS).map((program, number) => ({ program, number })))(
-  'program $number is no worse off with the repairs',
-  { timeout: PROGRAM_MS_MAX },
-  async ({ program }) => {
-    expect(await differencesOf(program), JSON.stringify(program)).toEqual([]);
-  },
-);
+test.concurrent.each(
+  (await fc.sample(programs, { numRuns: PROGRAMS })).map((program, number) => ({ program, number })),
+)('program $number is no worse off with the repairs', { timeout: PROGRAM_MS_MAX }, async ({ program }) => {
+  expect(await differencesOf(program), JSON.stringify(program)).toEqual([]);
+});

@@ -1,5 +1,5 @@
 /** Small programs for one kafkajs producer, and what happens to its topics, its link and its brokers meanwhile. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Link } from '../support/shaped-link.ts';
 
 export const TOPIC_COUNT = 2;

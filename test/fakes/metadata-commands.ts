@@ -1,5 +1,5 @@
 /** Arbitrary metadata commands. Names, ids and brokers come from small sets, so that commands collide. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { applyMetadataCommand } from '../../src/broker/cluster/metadata/apply-metadata-command.ts';
 import type { MetadataCommand } from '../../src/broker/cluster/metadata/metadata-command.ts';
 import { MetadataState } from '../../src/broker/cluster/metadata/metadata-state.ts';

@@ -4,8 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
-import * as ast from 'typescript/unstable/ast';
-import { API, type Project, type Type } from 'typescript/unstable/sync';
+import * as ast from 'typescript/ast';
+import { API, type Project, type Type } from 'typescript/sync';
 import { ROOT, sourceFiles } from './source-files.ts';
 
 const COMMAND_FOLDERS = ['src/cli'];
@@ -16,7 +16,7 @@ type Bindings = ReadonlyMap<string, ast.Node>;
 export class JsonKeys {
   readonly #api = new API({ cwd: ROOT });
   readonly #project: Project = this.#api
-    .updateSnapshot({ openProjects: [join(ROOT, 'tsconfig.json')] })
+    .createSnapshot({ openProjects: [join(ROOT, 'tsconfig.json')] })
     .getProjects()[0]!;
 
   close(): void {

@@ -45,7 +45,7 @@ export function drawChain(format: SchemaType, random: SeededRandom): Chain {
   const source = new Versions(random, format);
   const versions = [source.first()];
   const texts = [FORMATS[format].text(versions[0]!, [])];
-  for (const length = random.between(2, 6); versions.length < length; ) {
+  for (const length = random.between(2, 6); versions.length < length;) {
     const next = source.after(versions.at(-1)!);
     const text = FORMATS[format].text(next, versions);
     if (problemsOf(format, text, texts.at(-1)).length > 0) continue;
@@ -66,7 +66,7 @@ async function fill(table: TypedTable, chain: Chain, random: SeededRandom): Prom
     chain.texts.map((text) => table.register(text, chain.format)),
     random,
   );
-  for (const pending = records.map(({ bytes }) => bytes); pending.length > 0; ) {
+  for (const pending = records.map(({ bytes }) => bytes); pending.length > 0;) {
     assert.deepEqual(table.write(...pending.splice(0, random.between(1, 10))), []);
     if (random.chance(0.1)) await table.merge();
   }

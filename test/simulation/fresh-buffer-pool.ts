@@ -1,4 +1,3 @@
-/** The size of a pool on Node 20; later versions have larger ones. */
 const POOL_BYTES = 8192;
 
 /**
@@ -8,7 +7,7 @@ const POOL_BYTES = 8192;
  */
 export function freshBufferPool(): void {
   Buffer.poolSize = POOL_BYTES;
-  // Only its identity tells a new pool: Node 26 pads pools for alignment, so their offsets and lengths vary.
+  // Only its identity tells a new pool: Node pads pools for alignment, so their offsets and lengths vary.
   const used = Buffer.allocUnsafe(1).buffer;
   while (Buffer.allocUnsafe(1).buffer === used);
 }

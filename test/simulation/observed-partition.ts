@@ -200,11 +200,11 @@ export class ObservedPartition implements StateMachine {
   async #read(endOffset: number): Promise<ListItem[]> {
     const { log } = this.#machine;
     const items: ListItem[] = [];
-    for (let offset = 0; offset < endOffset; ) {
+    for (let offset = 0; offset < endOffset;) {
       const read = await log.read(offset, 5_000, true);
       assert(read !== undefined && read.sizeBytes > 0, 'Every offset of the log can be read');
       for (const piece of read.pieces) {
-        for (let at = 0; at < piece.length; ) {
+        for (let at = 0; at < piece.length;) {
           const batch = RecordBatch.at(piece, at)!;
           const [record] = readRecords(batch);
           const value = Buffer.from(record!.value!);

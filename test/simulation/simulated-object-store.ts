@@ -183,7 +183,7 @@ export class SimulatedBucket {
   /** Where the key is, or would be. */
   #positionOf(key: string): number {
     let low = 0;
-    for (let high = this.#sortedKeys.length; low < high; ) {
+    for (let high = this.#sortedKeys.length; low < high;) {
       const middle = (low + high) >> 1;
       if (compareObjectKeys(this.#sortedKeys[middle]!, key) < 0) low = middle + 1;
       else high = middle;

@@ -111,7 +111,7 @@ export async function readAll(
   from: number = wal.firstIndex(id),
 ): Promise<Entry[]> {
   const entries: Entry[] = [];
-  for (let next = from; next <= wal.lastIndex(id); ) {
+  for (let next = from; next <= wal.lastIndex(id);) {
     const read = wal.readEntries(id, next as LogIndex, wal.lastIndex(id), 1000);
     const batch = read instanceof Promise ? await fixture.time.settle(read) : read;
     entries.push(...batch);

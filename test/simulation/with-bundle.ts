@@ -33,7 +33,7 @@ export async function withBundle<T>(entry: string, use: (file: string, patch: Pa
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'esm',
     packages: 'external',
     logLevel: 'warning',

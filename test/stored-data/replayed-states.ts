@@ -90,7 +90,7 @@ async function contentOf(machine: PartitionStateMachine): Promise<Uint8Array[]> 
   const { state } = machine.capture();
   const content = [typeof state === 'function' ? await state() : state, machine.tier.encode()];
   const { log } = machine;
-  for (let offset = log.localStartOffset; offset < log.endOffset; ) {
+  for (let offset = log.localStartOffset; offset < log.endOffset;) {
     const { pieces, nextOffset } = (await log.read(offset, 2 ** 20, true))!;
     content.push(Buffer.concat(pieces));
     offset = nextOffset;

@@ -118,7 +118,7 @@ export async function tierUp(
 ): Promise<boolean> {
   const { log, tier } = fixture.stateMachine;
   const batches: StoredBatch[] = [];
-  for (let offset = tier.endOffset ?? log.startOffset; offset < Math.min(to, log.endOffset); ) {
+  for (let offset = tier.endOffset ?? log.startOffset; offset < Math.min(to, log.endOffset);) {
     const result = log.read(offset, 1_000, true);
     const read = result instanceof Promise ? await fixture.time.settle(result) : result;
     batches.push(...splitBatches(read!.pieces));

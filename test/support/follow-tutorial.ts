@@ -23,10 +23,10 @@ export async function followTutorial(
   await page.next('kill 3').runAsShown();
   await page.next('produce').runAsShown();
   await expect.poll(page.next('topics describe').run, PATIENTLY).toMatch(/( +\d +[12] +\S+ +1,2 +0 +\d+\n){3}/);
-  expect(await page.next('doctor').run(1)).toContain('Broker 3');
+  expect(await page.next('doctor').runFailing()).toContain('Broker 3');
 
   await page.next('kill 2').runAsShown();
-  expect(await page.next('produce').run(1)).toContain('line 1');
+  expect(await page.next('produce').runFailing()).toContain('line 1');
   await page.next('cluster.sh start').run();
   await page.next('consume').runAsShown();
 

@@ -22,7 +22,9 @@ export interface PageCommand {
   /** The output that the page shows. */
   readonly shown: string;
   start(): RunningCommand;
-  run(expectedExitCode?: number): Promise<string>;
+  run(): Promise<string>;
+  /** Expects the exit code 1. */
+  runFailing(): Promise<string>;
   runAsShown(expectedExitCode?: number): Promise<void>;
 }
 
@@ -69,7 +71,8 @@ export class PageSession {
     };
     return {
       shown,
-      run,
+      run: () => run(),
+      runFailing: () => run(1),
       start: () => this.#start(command),
       runAsShown: async (exitCode) => expect((await run(exitCode)).trim(), command).toBe(shown.trim()),
     };

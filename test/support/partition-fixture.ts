@@ -196,7 +196,7 @@ export class PartitionFixture {
   async readAll(maxBytes = 100_000): Promise<StoredBatch[]> {
     const { log } = this.stateMachine;
     const batches: StoredBatch[] = [];
-    for (let offset = log.startOffset; offset < log.endOffset; ) {
+    for (let offset = log.startOffset; offset < log.endOffset;) {
       const result = log.read(offset, maxBytes, true);
       const read = result instanceof Promise ? await this.time.settle(result) : result;
       if (read === undefined || read.sizeBytes === 0) throw new Error(`Nothing was read at offset ${offset}`);

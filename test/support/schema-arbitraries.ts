@@ -1,5 +1,5 @@
 /** Generates schemas from a small vocabulary, so that two of them often differ in one place only. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 type Draw = <Item>(...items: Item[]) => Item;
 

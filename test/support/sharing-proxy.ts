@@ -22,7 +22,7 @@ export class SharingProxy {
   private constructor(backendPort: number) {
     this.#backendPort = backendPort;
     this.#server.on('connection', (socket: Socket) => this.#sockets.add(socket));
-    this.#server.on('stream', (stream, headers) => this.#forward(stream, headers));
+    this.#server.on('stream', (stream, headers) => this.#forward(stream as ServerHttp2Stream, headers));
   }
 
   static async listen(backendPort: number): Promise<SharingProxy> {

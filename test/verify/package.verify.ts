@@ -90,7 +90,7 @@ function createProject(files: Readonly<Record<string, string>> = {}): string {
 
 beforeAll(async () => {
   mkdirSync(join(folder, 'bin'));
-  symlinkSync(join(TOOLS, '.bin/node'), join(folder, 'bin/node'));
+  symlinkSync(process.execPath, join(folder, 'bin/node'));
   // Without what `npm run` has added, which a user would not have.
   const path = process.env.PATH!.split(delimiter).filter((entry) => !entry.includes('node_modules'));
   env = {

@@ -4,7 +4,6 @@ import { startCluster } from 'flotilla/testing';
 import { startBilling } from './billing.js';
 
 test('an order gets one invoice, although the first write is rejected', async () => {
-  // TypeScript compiles `await using` for Node 20 too.
   await using cluster = await startCluster({ topics: { orders: 3, invoices: 3 } });
   const app = await startBilling(cluster.brokers);
   try {

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EXEMPT_CLIENT_IDS, isExemptClient } from './gateway-properties.ts';
 
 const inFile = (...patterns: string[]) => ({ [EXEMPT_CLIENT_IDS]: patterns });
 
-test('a star stands for any characters, and nothing else is special', () => {
+test('a star stands for any characters, and nothing else is special', async () => {
   const text = (unit: string) => fc.string({ unit: fc.constantFrom(...unit), maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(text('ab.*'), text('ab.'), (pattern, clientId) => {
       const expected = new RegExp(`^${pattern.replaceAll('.', '\\.').replaceAll('*', '.*')}$`).test(clientId);
       expect(isExemptClient(clientId, undefined, inFile(pattern))).toBe(expected);

@@ -116,7 +116,7 @@ function matching(pattern: RegExp, value: string): string | undefined {
 
 function parseColumns(value: string): readonly DeclaredColumn[] {
   const columns = new Map<string, DeclaredColumn>();
-  for (let rest = value.trim(); rest !== ''; ) {
+  for (let rest = value.trim(); rest !== '';) {
     const match = DECLARATION.exec(rest);
     if (match === null)
       throw new RefusedConfigError(`Expected a top-level field and its type at "${rest.slice(0, 40)}"`);

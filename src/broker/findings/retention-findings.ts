@@ -1,7 +1,6 @@
 /** Reports topics whose retention has stopped at a future timestamp. */
 import { advise, type Finding } from '../../admin-api/finding.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
-import { groupBy } from '../../std/group-by.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { BlockedRetention } from '../partition/future-timestamps.ts';
 import { aboutPartitions } from './named.ts';
@@ -11,7 +10,7 @@ type Sources = Pick<MetricSources, 'cluster' | 'blockedRetention'>;
 const TOPICS_MAX = 10;
 
 export function* retentionFindings({ blockedRetention }: Sources): Generator<Finding> {
-  const byTopic = groupBy([...(blockedRetention?.() ?? [])], ({ topic }) => topic);
+  const byTopic = Map.groupBy([...(blockedRetention?.() ?? [])], ({ topic }) => topic);
   for (const [topic, blocked] of [...byTopic].slice(0, TOPICS_MAX)) {
     const names = blocked.map(({ partition }) => `${topic}-${partition}`);
     yield {

@@ -1,7 +1,6 @@
 /** Forwards ListOffsets and DeleteRecords to each partition's leader, retrying through a failover. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { closeClient, type GatewayParts, HOLD_MS_MAX, isOffline, RETRY_MS } from './gateway-parts.ts';
@@ -45,8 +44,8 @@ export async function forwardOffsets(
     const placement = parts.cluster.image.topics.get(topic)?.partitions[wanted.partitionIndex];
     return placement !== undefined && isOffline(parts, placement);
   };
-  for (let open = items; !context.isClosed; ) {
-    const shares = groupBy(open, ({ topic, wanted }) =>
+  for (let open = items; !context.isClosed;) {
+    const shares = Map.groupBy(open, ({ topic, wanted }) =>
       brokerToAsk(parts, context, handler.access[0]!, topic, wanted.partitionIndex),
     );
     await Promise.all([...shares].map(([broker, share]) => broker !== undefined && ask(broker, share)));

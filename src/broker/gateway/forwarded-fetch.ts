@@ -8,7 +8,6 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
 import { responseLimit } from '../handlers/fetch/response-limit.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
@@ -52,7 +51,7 @@ export class ForwardedFetch {
   async run(): Promise<FetchResponse | undefined> {
     const context = this.#context;
     const { rights } = context;
-    for (let isOver = false; !isOver && !context.isClosed; ) {
+    for (let isOver = false; !isOver && !context.isClosed;) {
       const wasComplete = await this.#askLeaders();
       isOver = wasComplete || this.#leftMs <= 0 || this.#items.some(hasRecordsOrError);
       if (!isOver) await sleep(this.#parts.timers, RETRY_MS);
@@ -82,7 +81,7 @@ export class ForwardedFetch {
   async #askLeaders(): Promise<boolean> {
     const { timers, choice } = this.#parts;
     for (const item of this.#items) item.answer = undefined;
-    const shares = groupBy(this.#items, (item) => this.#brokerFor(item));
+    const shares = Map.groupBy(this.#items, (item) => this.#brokerFor(item));
     const leaderless = shares.get(undefined);
     if (leaderless !== undefined && choice.isBetterElsewhere) {
       closeClient(this.#parts, this.#context, 'cut_off');

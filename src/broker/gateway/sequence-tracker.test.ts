@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
@@ -22,7 +22,7 @@ function newConnection() {
   return { tracker, fail, store };
 }
 
-it('a producer that has used only one connection is deduplicated, whenever it retries and whatever it sends', () => {
+it('a producer that has used only one connection is deduplicated, whenever it retries and whatever it sends', async () => {
   const attempt = fc.record({ afterMs: fc.nat(40_000), isAcknowledged: fc.boolean() });
   const send = fc.record({ value: fc.constantFrom('on', 'off'), attempts: fc.array(attempt, { minLength: 1 }) });
   const property = fc.property(fc.array(send), (sends) => {
@@ -35,7 +35,7 @@ it('a producer that has used only one connection is deduplicated, whenever it re
       }
     }
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 describe('after a change of gateway, the same sequence and bytes', () => {

@@ -9,7 +9,6 @@ import type { ResponseOf } from '../../kafka-protocol/api.ts';
 import type { CommandApi, lakeApi } from '../../kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { assert } from '../../std/assert.ts';
-import { groupBy } from '../../std/group-by.ts';
 import type { AnyHandler } from '../network/dispatch.ts';
 import { defineHandler } from '../network/dispatch.ts';
 import type { Right } from '../security/rights.ts';
@@ -30,7 +29,7 @@ type Services = Pick<HandlerServices, 'audit' | 'timers'>;
 
 export function commandHandlers(commands: readonly ServedCommand[], services: Services): AnyHandler[] {
   return Array.from(
-    groupBy(commands, ({ command }) => command.api),
+    Map.groupBy(commands, ({ command }) => command.api),
     ([api, own]) => commandHandler(api, own, services),
   );
 }

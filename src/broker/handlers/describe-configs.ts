@@ -9,7 +9,6 @@ import {
   type DescribeConfigsResponse,
   describeConfigsApi,
 } from '../../kafka-protocol/messages/describe-configs.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { configRight } from '../security/config-rights.ts';
 import { CLUSTER, GROUP, TOPIC } from '../security/rights.ts';
@@ -79,7 +78,7 @@ function keyOf({ resourceType, resourceName }: Resource): string {
 
 /** Merges duplicate resources and their keys. */
 function merged(resources: readonly Resource[]): Resource[] {
-  return Array.from(groupBy(resources, keyOf).values(), (same) => {
+  return Array.from(Map.groupBy(resources, keyOf).values(), (same) => {
     const wantsAll = same.some(({ configurationKeys }) => !configurationKeys?.length);
     return { ...same[0]!, configurationKeys: wantsAll ? null : same.flatMap((each) => each.configurationKeys ?? []) };
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -225,7 +225,7 @@ describe('Fetch from files', () => {
   test('returns the same batches as from the cache, under any limits', async () => {
     const batches = fc.array(fc.integer({ min: 1, max: 300 }), { maxLength: 4 });
     const partition = fc.record({ batches, partitionMaxBytes: fc.nat(500), isInFile: fc.boolean() });
-    const property = fc.asyncProperty(fc.array(partition, { minLength: 2 }), fc.nat(2_000), async (all, maxBytes) => {
+    const property = fc.property(fc.array(partition, { minLength: 2 }), fc.nat(2_000), async (all, maxBytes) => {
       broker = new FakeBroker();
       broker.addTopic('t', Array(all.length).fill(1));
       for (const [at, each] of all.entries()) for (const size of each.batches) broker.partition('t', at).append(size);

@@ -11,8 +11,7 @@ import type { PartitionLog } from '../partition/partition-log.ts';
 export const NOT_READY_PARK_MS = 500;
 
 export type PartitionAccess =
-  | { readonly kind: 'found'; readonly log: PartitionLog }
-  | { readonly kind: 'error'; readonly errorCode: ErrorCode };
+  { readonly kind: 'found'; readonly log: PartitionLog } | { readonly kind: 'error'; readonly errorCode: ErrorCode };
 
 /** The local replica, whether leader or follower. */
 export function localPartition(cluster: Cluster, topic: TopicImage | undefined, partition: number): PartitionAccess {

@@ -4,7 +4,6 @@
  * A serverless function has one client id and many addresses, and a Java program that creates producers has one address
  * and many client ids. So a row counts for its client id if that is frequent, and otherwise for its address.
  */
-import { groupBy } from '../../std/group-by.ts';
 import { clientName, type Holder, heaviestOf, type NamedClient } from './holders.ts';
 
 const SAMPLE_SIZE = 128;
@@ -38,7 +37,7 @@ export class RecentClients<Key> {
 
   /** One name for each row. */
   #holders(): string[] {
-    const groups = [...groupBy([...this.#rows.values()], ({ byId }) => byId).values()];
+    const groups = [...Map.groupBy([...this.#rows.values()], ({ byId }) => byId).values()];
     return groups.flatMap((rows) => rows.map(({ byId, byAddress }) => (rows.length >= HEAVY_MIN ? byId : byAddress)));
   }
 }

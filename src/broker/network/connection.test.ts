@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { decodeCorrelationId, decodeResponse, encodeRequest } from '../../kafka-protocol/headers.ts';
@@ -497,7 +497,7 @@ describe('ClientConnection on a SASL listener', () => {
     const right = Buffer.concat([handshake(1), authenticate('\0alice\0secret')]);
     const change = fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) });
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { minLength: 1, maxLength: 4 }), async (changes) => {
+      fc.property(fc.array(change, { minLength: 1, maxLength: 4 }), async (changes) => {
         const damaged = Buffer.from(right);
         for (const { at, byte } of changes) damaged[at % damaged.length] = byte;
         const { socket, connection } = it.connect();

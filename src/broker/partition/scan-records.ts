@@ -62,7 +62,7 @@ function walk(batch: RecordBatch, { from, to }: OffsetRange, visit: RecordVisito
   let sizeBytes = 0;
   if (batch.isControl || batch.recordCount === 0) return { to, sizeBytes };
   try {
-    for (const record = openCursor(batch); next < to && record.next(); ) {
+    for (const record = openCursor(batch); next < to && record.next();) {
       const offset = baseOffset + record.offsetDelta;
       if (offset < next || offset > lastOffset) throw new ProtocolError('The offsets of the records are out of order');
       sizeBytes = record.end;

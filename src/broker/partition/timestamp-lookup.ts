@@ -22,7 +22,7 @@ export interface TimestampAndOffset {
 export async function findByTimestamp(log: SegmentedLog, timestampMs: number): Promise<TimestampAndOffset | undefined> {
   const { endOffset } = log;
   // By offset, because compaction may replace segments meanwhile.
-  for (let done = -1; done < endOffset; ) {
+  for (let done = -1; done < endOffset;) {
     const segment = log.segments.find((each) => each.nextOffset > done && each.maxTimestampMs >= timestampMs);
     if (segment === undefined) break;
     done = segment.nextOffset;

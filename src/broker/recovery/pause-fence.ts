@@ -6,7 +6,6 @@
 import { StoreRefusedError } from '../../raft/identity/store-claim.ts';
 import type { PeerAddress } from '../../raft/transport.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { onSharedTimer, TICK_MS } from '../../std/shared-timer.ts';
 
 /** A recovery waits until the lost brokers have been offline this long, so a shorter pause cannot hide one. */
@@ -71,7 +70,7 @@ export class PauseFence {
   async #askPeers(pause: number): Promise<void> {
     const waiting = this.#waiting ?? new Set();
     this.#waiting = waiting;
-    const peers = groupBy([...this.#options.addresses()], ({ brokerId }) => brokerId);
+    const peers = Map.groupBy([...this.#options.addresses()], ({ brokerId }) => brokerId);
     await Promise.all(Array.from(peers.values(), (addresses) => this.#ask(addresses)));
     this.#notePause();
     if (pause !== this.#pauses) return;

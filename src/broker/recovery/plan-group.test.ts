@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Member } from '../../raft/core/types.ts';
 import { METADATA_GROUP_ID as groupId, logIndex, term } from '../../std/brands.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Survivor } from '../../raft/core/choose-survivor.ts';
 import { planAdoptions, type Salvaged } from './plan-salvage.ts';
@@ -26,8 +26,8 @@ const remains = fc
     return { files, survivor, chosen: { survivor, endOffset: isExact ? 0 : endOffset }, furthest: Math.max(...ends) };
   });
 
-test('files are adopted exactly if they go further than the best WAL', () => {
-  fc.assert(
+test('files are adopted exactly if they go further than the best WAL', async () => {
+  await fc.assert(
     fc.property(remains, ({ files, survivor, chosen, furthest }) => {
       const [best] = planAdoptions(files, [survivor], chosen);
       expect(best?.index).toBe(furthest > survivor.lastIndex ? furthest : undefined);
@@ -35,8 +35,8 @@ test('files are adopted exactly if they go further than the best WAL', () => {
   );
 });
 
-test('all files get unused indexes, the best of them the highest, in whatever order they were reported', () => {
-  fc.assert(
+test('all files get unused indexes, the best of them the highest, in whatever order they were reported', async () => {
+  await fc.assert(
     fc.property(remains, ({ files, survivor, furthest }) => {
       const adoptions = planAdoptions(files, [survivor], undefined);
       const indexes = adoptions.map(({ newIndex }) => newIndex);
@@ -48,8 +48,8 @@ test('all files get unused indexes, the best of them the highest, in whatever or
   );
 });
 
-test('files with more records win, even if their last known index is older', () => {
-  fc.assert(
+test('files with more records win, even if their last known index is older', async () => {
+  await fc.assert(
     fc.property(remains, ({ files: [some] }) => {
       const longer = { ...some, replicaId: 9, index: 0, endOffset: some!.endOffset + 1, isExact: false } as Salvaged;
       expect(planAdoptions([some!, longer], [], undefined)[0]).toMatchObject(longer);
@@ -57,8 +57,8 @@ test('files with more records win, even if their last known index is older', () 
   );
 });
 
-test('a longer WAL of an earlier term loses to the files', () => {
-  fc.assert(
+test('a longer WAL of an earlier term loses to the files', async () => {
+  await fc.assert(
     fc.property(remains, ({ files }) => {
       const survivor = { lastIndex: 100, terms: [{ firstIndex: 0, term: 0 }] } as unknown as Survivor;
       expect(planAdoptions(files, [survivor], { survivor, endOffset: 100 })).toHaveLength(files.length);

@@ -3,7 +3,6 @@ import pMap from 'p-map';
 import type { Membership } from '../../raft/core/types.ts';
 import type { RaftGroups, RecoverableGroups, ReplicaReport, SeenSurvivor } from '../../raft/raft-group.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId, type Term } from '../../std/brands.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { definePeerService, emptyJson, json } from '../calls/peer-service.ts';
 import type { SalvagedFiles, SalvagedReplicas } from '../salvage/salvaged-replicas.ts';
 import type { Adoption } from './plan-salvage.ts';
@@ -95,7 +94,7 @@ export class ReplicaSurvey {
     answers.push(await this.#answer(request));
     return {
       stores: new Map(answers.map((answer) => [answer.storeId, answer])),
-      replicas: groupBy(
+      replicas: Map.groupBy(
         answers.flatMap(({ replicas }) => replicas),
         ({ groupId }) => groupId,
       ),
@@ -104,7 +103,7 @@ export class ReplicaSurvey {
 
   /** The next survey shows which appointments took effect. */
   async appoint(appointments: readonly LeaderAppointment[]): Promise<void> {
-    const byBroker = groupBy(appointments, ({ survivor }): BrokerId => survivor.brokerId);
+    const byBroker = Map.groupBy(appointments, ({ survivor }): BrokerId => survivor.brokerId);
     await Promise.allSettled(
       Array.from(byBroker, ([broker, own]) => APPOINT.call(this.#raft, broker, own, TIMEOUT_MS)),
     );
@@ -112,7 +111,7 @@ export class ReplicaSurvey {
 
   /** Resolves with the replicas that are known to have adopted their files. */
   async adopt(adoptions: readonly Adoption[]): Promise<Set<ReplicaId>> {
-    const byBroker = groupBy(adoptions, ({ brokerId }) => brokerId);
+    const byBroker = Map.groupBy(adoptions, ({ brokerId }) => brokerId);
     const asked = await Promise.allSettled(
       Array.from(byBroker, ([broker, own]) => ADOPT.call(this.#raft, broker, own, TIMEOUT_MS)),
     );

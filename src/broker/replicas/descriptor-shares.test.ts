@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { shareDescriptors } from './descriptor-shares.ts';
 
@@ -10,8 +10,8 @@ test('shareDescriptors() grants the full limits when there are enough descriptor
   expect(shareDescriptors(Number.POSITIVE_INFINITY, CONFIG)).toEqual(wanted);
 });
 
-test('shareDescriptors() never exceeds the process limit, and gives each use a share', () => {
-  fc.assert(
+test('shareDescriptors() never exceeds the process limit, and gives each use a share', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 30_000 }), (descriptorsMax) => {
       const shares = shareDescriptors(descriptorsMax, CONFIG);
       if (shares === undefined) {

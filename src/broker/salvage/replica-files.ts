@@ -69,7 +69,7 @@ export async function* intactBatches(disk: Disk, { path, sizeBytes }: LogFile, f
     (await readIfReadable(file, position, Math.max(length, READ_BYTES))) ?? readIfReadable(file, position, length);
   try {
     let bytes: Uint8Array | undefined = new Uint8Array(0);
-    for (let position = from; position + BATCH_HEADER_BYTES <= sizeBytes; ) {
+    for (let position = from; position + BATCH_HEADER_BYTES <= sizeBytes;) {
       if (bytes.length < BATCH_HEADER_BYTES) bytes = await read(position, BATCH_HEADER_BYTES);
       if (bytes === undefined) return;
       const batchBytes: number = storedSizeBytes(bytes, 0);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../kafka-protocol/acl-codes.ts';
 import { PersistentMap } from '../cluster/metadata/persistent-map.ts';
@@ -62,8 +62,8 @@ function decide(acls: readonly Acl[], asked: Request, allowsIfNoAcl: boolean): b
 }
 
 describe('AclAuthorizer', () => {
-  test('agrees with the reference implementation, also as ACLs change', () => {
-    fc.assert(
+  test('agrees with the reference implementation, also as ACLs change', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.array(acl, { maxLength: 12 }), { minLength: 1, maxLength: 3 }),
         fc.array(request, { minLength: 1, maxLength: 10 }),
@@ -84,8 +84,8 @@ describe('AclAuthorizer', () => {
     );
   });
 
-  test('never allows more after a DENY is added', () => {
-    fc.assert(
+  test('never allows more after a DENY is added', async () => {
+    await fc.assert(
       fc.property(fc.array(acl, { maxLength: 12 }), acl, request, (acls, another, asked) => {
         const before = new AclAuthorizer({ ...OPTIONS, acls: () => mapOf(acls) });
         const denying = mapOf([...acls, { ...another, permission: PERMISSION.deny }]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type ClientQuota, type QuotaEntity, quotaKey } from './client-quota.ts';
 import { ClientQuotas } from './client-quotas.ts';
@@ -20,9 +20,9 @@ describe('Usage', () => {
     expect(usage.waitMs(1000, BURST_MS, 59_000)).toBe(1_000);
   });
 
-  test('limits a compliant client to its rate plus a burst and one request', () => {
+  test('limits a compliant client to its rate plus a burst and one request', async () => {
     const request = fc.record({ bytes: fc.integer({ min: 0, max: 500_000 }), pauseMs: fc.nat(3000) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(request, { minLength: 5, maxLength: 40 }), (requests) => {
         const usage = new Usage(0);
         const limit = 10_000;

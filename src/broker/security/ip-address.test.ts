@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isWithin, parseAddress, parseAddressRange } from './ip-address.ts';
 
@@ -15,10 +15,10 @@ describe('parseAddress()', () => {
     expect(parseAddress(one)).toBeDefined();
   });
 
-  test('accepts exactly the addresses that Node accepts', () => {
+  test('accepts exactly the addresses that Node accepts', async () => {
     const likely = fc.string({ unit: fc.constantFrom('0', '1', 'f', ':', '::', '.', '255', '256', '10.0.0.1') });
     const any = fc.oneof(fc.ipV4(), fc.ipV6(), likely);
-    fc.assert(
+    await fc.assert(
       fc.property(any, (text) => {
         expect(parseAddress(text) !== undefined).toBe(isIP(text) !== 0);
       }),

@@ -13,7 +13,6 @@ import { PRINTABLE_RANDOM_BYTES, printableRandom } from '../../kafka-protocol/sa
 import { SCRAM_MECHANISMS, type ScramMechanism, saltPassword } from '../../kafka-protocol/sasl/scram-keys.ts';
 import { readTextFile } from '../../node/disk/read-text-file.ts';
 import { nodeRandom } from '../../node/node-random.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { confirmDeletion, type DeletionOptions, YES_OPTION } from '../confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
 import { oneMechanism, wholeNumber } from '../option-values.ts';
@@ -71,7 +70,7 @@ export function addUserCommands(program: Command): void {
         const known = (await Promise.all(names.map((name) => findUsers(client, name)))).flat();
         const stranger = names.find((name) => !known.some(({ user }) => user === name));
         if (stranger !== undefined) throw new RequestError(`User ${stranger}`, ErrorCode.RESOURCE_NOT_FOUND);
-        for (const [mechanism, credentials] of groupBy(known, ({ mechanism }) => codeOf(mechanism))) {
+        for (const [mechanism, credentials] of Map.groupBy(known, ({ mechanism }) => codeOf(mechanism))) {
           await alter(client, {
             deletions: credentials.map(({ user }) => ({ name: user, mechanism })),
             upsertions: [],

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { recordToJson } from '../../client/consumer/record-to-json.ts';
 import { recordFromJson } from './record-json.ts';
 
-it('round-trips any record through one line of JSON', () => {
+it('round-trips any record through one line of JSON', async () => {
   const json = fc
     .tuple(fc.jsonValue({ maxDepth: 2 }), fc.nat(1))
     .map(([value, indent]) => JSON.stringify(value, null, indent));
@@ -14,7 +14,7 @@ it('round-trips any record through one line of JSON', () => {
   );
   const bytes = fc.option(fc.oneof(text, fc.uint8Array()).map((each) => Buffer.from(each)));
   const headers = fc.array(fc.record({ key: fc.string(), value: bytes }), { maxLength: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ timestamp: fc.nat(), key: bytes, value: bytes, headers }), (record) => {
       const line = recordToJson({ topic: 't', partition: 1 }, { ...record, offset: 2 });
       expect(line).not.toContain('\n');

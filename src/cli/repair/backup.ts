@@ -130,7 +130,7 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
   const flaws = [...names.flaws];
   let readBytes = 0;
   // Verify checksums only if no object is missing or known to be corrupt.
-  for (let next: number | undefined = options.deep && flaws.length === 0 ? 0 : undefined; next !== undefined; ) {
+  for (let next: number | undefined = options.deep && flaws.length === 0 ? 0 : undefined; next !== undefined;) {
     progress(`Verifying checksums: ${sizeText(readBytes)} read`);
     const part: VerifiedPoint = await runCommand(client, BACKUP.verify, { number: names.number, next });
     flaws.push(...part.flaws);

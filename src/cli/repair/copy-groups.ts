@@ -13,7 +13,7 @@ const CALLS_MAX = 8;
 /** Reads the offsets from the backup that the topic was restored from. */
 export async function readGroups(client: KafkaClient, topic: string): Promise<GroupPositions[]> {
   const groups: GroupPositions[] = [];
-  for (let next: number | undefined = 0; next !== undefined; ) {
+  for (let next: number | undefined = 0; next !== undefined;) {
     const part: GroupPositionsPart = await runCommand(client, RESTORE.topicGroups, { topic, next });
     groups.push(...part.groups);
     next = part.next;

@@ -10,7 +10,6 @@ import { nodeClock } from '../../node/node-time.ts';
 import { bareDelays, type DelayedTopic } from '../../offline-commands/bare-delays.ts';
 import type { BarePartition } from '../../offline-commands/bare-partitions.ts';
 import { counted } from '../../std/counted.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { type ConnectionOptions, withClient } from '../connection-options.ts';
 import { type Column, print, printable, progress, table } from '../terminal.ts';
@@ -88,7 +87,7 @@ async function copyAll(
   prefix = '',
 ): Promise<{ clusterId: string | null; partitions: Row[] }> {
   const { clusterId, topics } = await client.metadata(null);
-  for (const [topic, own] of groupBy(found, (each) => prefix + each.topic)) {
+  for (const [topic, own] of Map.groupBy(found, (each) => prefix + each.topic)) {
     const { partition: last } = own.at(-1)!;
     const delays = delayedTopics.find((each) => prefix + each.topic === topic);
     if (topics.some(({ name }) => name === topic)) {

@@ -6,7 +6,6 @@ import { byName, nameOf } from '../../client/topic-partition.ts';
 import { CONSUMER_OFFSETS_TOPIC, isInternalTopic } from '../../kafka-protocol/internal-topics.ts';
 import { capital } from '../../std/capital.ts';
 import { counted } from '../../std/counted.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { sizeText } from '../../std/size-text.ts';
 import { brokers, type Column, printable, table } from '../terminal.ts';
 import { retentionNote } from './retention-note.ts';
@@ -99,7 +98,9 @@ export function mergeInternal<Each extends Pick<PartitionRecovery, 'topic' | 'pa
   partitions: readonly Each[],
   fateOf: (each: Each) => string,
 ): (Each & { readonly name: string })[] {
-  const alike = groupBy(partitions, (each) => (isInternalTopic(each.topic) ? `${each.topic} ${fateOf(each)}` : each));
+  const alike = Map.groupBy(partitions, (each) =>
+    isInternalTopic(each.topic) ? `${each.topic} ${fateOf(each)}` : each,
+  );
   return Array.from(alike.values(), (some) => {
     const first = some[0]!;
     const times = some.flatMap(({ lastWriteMs }) => lastWriteMs ?? []);

@@ -33,7 +33,7 @@ export async function runGroupMember(client: KafkaClient, consumer: GroupConsume
   const { group, topics, signal } = consumer;
   const membership = new GroupMembership(client, group, topics);
   try {
-    for (let isDone = false; !isDone && !signal.aborted; ) {
+    for (let isDone = false; !isDone && !signal.aborted;) {
       try {
         isDone = await runGeneration(client, membership, consumer);
       } catch (error) {

@@ -2,7 +2,6 @@
  * Measures lag from the next record that a consumer would get. Counted from the committed offset, a group that has read
  * everything would lag by the transaction marker after its last record.
  */
-import { groupBy } from '../../std/group-by.ts';
 import type { CommittedOffset } from '../admin/group-positions.ts';
 import type { ReadRange } from '../consumer/fetched-pieces.ts';
 import type { KafkaClient } from '../kafka-client.ts';
@@ -48,7 +47,7 @@ export async function measureLag(client: KafkaClient, offsets: readonly Committe
 /** Advances each `from` to a record. Without the time or the permission to read, it stays, and lag is overstated. */
 async function skipToRecords(client: KafkaClient, searches: readonly Search[], timeoutMs: number): Promise<void> {
   const lagging = searches.filter(({ from, to }) => from < to);
-  const queues = [...groupBy(lagging, nameOf).values()];
+  const queues = [...Map.groupBy(lagging, nameOf).values()];
   const deadline = new AbortController();
   const timer = client.timers.after(timeoutMs, () => deadline.abort());
   try {

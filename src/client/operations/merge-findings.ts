@@ -1,11 +1,10 @@
 import { bySeverity, type Finding } from '../../admin-api/finding.ts';
-import { groupBy } from '../../std/group-by.ts';
 
 const NAMES_MAX = 5;
 
 /** Each leader reports its own partitions, so one problem would otherwise be shown once for each leader. */
 export function mergeAlike(findings: readonly Finding[]): readonly Finding[] {
-  const bySubject = groupBy(mergeNextFailures(findings), (each) =>
+  const bySubject = Map.groupBy(mergeNextFailures(findings), (each) =>
     each.group === undefined ? each : `${each.code} ${each.group}`,
   );
   return Array.from(bySubject.values(), mergeOfGroup);

@@ -1,7 +1,6 @@
 import * as v from 'valibot';
 import { describeProducers, describeTransaction, fenceProducer } from '../../client/admin/transactions.ts';
 import { transactionOutcomes } from '../../client/consumer/transaction-outcomes.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { change, INDEX, NAME, OFFSET, question } from './action.ts';
 
 const RECORDS = v.pipe(v.array(v.object({ partition: INDEX, offset: OFFSET })), v.maxLength(1000));
@@ -10,7 +9,7 @@ const PARTITIONS_MAX = 50;
 export const TRANSACTION_ACTIONS = {
   /** Results are in the order of `records`. */
   outcomes: question(v.object({ topic: NAME, records: RECORDS }), async ({ topic, records }, { client, signal }) => {
-    const lookups = [...groupBy(records, ({ partition }) => partition)].map(async ([partition, some]) => {
+    const lookups = [...Map.groupBy(records, ({ partition }) => partition)].map(async ([partition, some]) => {
       const offsets = some.map(({ offset }) => offset);
       return [partition, await transactionOutcomes(client, { topic, partition, offsets }, signal)] as const;
     });

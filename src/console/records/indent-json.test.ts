@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { indentJson } from './indent-json.ts';
 
-it('indents as JSON.stringify does, wherever the text is cut', () => {
-  fc.assert(
+it('indents as JSON.stringify does, wherever the text is cut', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue({ maxDepth: 4 })), fc.nat(), (value, at) => {
       const text = JSON.stringify(value);
       expect(indentJson(text, false)).toBe(JSON.stringify(value, null, 2));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { fetchedPieces } from '../../client/consumer/fetched-pieces.ts';
 import { encodeRecordBatch, type NewRecord } from '../../kafka-protocol/records.ts';
@@ -35,8 +35,8 @@ it.each([
   ['…tus":"fai', true],
 ])('text %j: %s', (text, isFound) => expect(finds(new RecordFilter(text))).toBe(isFound));
 
-it('finds any part of indented JSON', () => {
-  fc.assert(
+it('finds any part of indented JSON', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue({ maxDepth: 3 })), fc.nat(), fc.nat(80), (json, at, length) => {
       const value = JSON.stringify(json);
       const shown = [...indentJson(value, false)!];

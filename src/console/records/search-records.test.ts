@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Piece } from '../../client/consumer/read-partitions.ts';
 import { RecordFilter } from './record-filter.ts';
@@ -41,7 +41,7 @@ it('returns every match once and in time order, and counts every record once, ho
     maxLength: 4,
   });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       logs,
       fc.boolean(),
       fc.integer({ min: 1, max: 30 }),
@@ -49,7 +49,7 @@ it('returns every match once and in time order, and counts every record once, ho
       async (slots, isBackwards, limit, patience) => {
         const found: RecordRow[] = [];
         let counted = 0;
-        for (let spans = spansOf(slots); spans.length > 0; ) {
+        for (let spans = spansOf(slots); spans.length > 0;) {
           const before = counted;
           let reports = 0;
           for await (const { rows, rest, searched } of searchRecords(

@@ -52,7 +52,7 @@ export async function* searchRecords(
       undefined,
     );
   let problems: string[] = [];
-  for (let wanted = search.limit; ; ) {
+  for (let wanted = search.limit; ;) {
     const rows: RecordRow[] = [];
     for (let scan = first(); scan?.matches.length && wanted > 0; scan = first(), wanted--)
       rows.push(scan.matches.shift()!);

@@ -75,7 +75,7 @@ export class RaftWatch {
 
   async #hear(client: KafkaClient, { broker, report }: Omit<Observer, 'events'>): Promise<Observer> {
     let events = this.#eventsOf(broker, report) ?? [];
-    for (let after = events.at(-1)?.number ?? 0; after < report.log.last; ) {
+    for (let after = events.at(-1)?.number ?? 0; after < report.log.last;) {
       const page = await runCommand(client, DOCTOR.events, { after }, broker);
       events = [...events, ...page].slice(-EVENTS_MAX);
       after = page.at(-1)?.number ?? report.log.last;

@@ -38,7 +38,7 @@ export async function* stream<Name extends keyof Streams>(
   signal: AbortSignal,
 ): AsyncGenerator<ItemOf<Name>> {
   const reader = (await post(`stream/${name}`, input, signal)).body!.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ''; ; ) {
+  for (let rest = ''; ;) {
     const { value } = await reader.read().catch(unreachable);
     if (value === undefined) return;
     const lines = (rest + value).split('\n');

@@ -26,7 +26,7 @@ function run(seconds: string, help: string): () => Promise<string> {
     rmSync(folder, { recursive: true });
   });
   const lines = createInterface(child.stderr)[Symbol.asyncIterator]();
-  return async () => (await lines.next()).value;
+  return async () => (await lines.next()).value!;
 }
 
 test("each pulse arms systemd's watchdog, also after the relay was killed", async () => {

@@ -64,8 +64,7 @@ export function noteDeliveries(
       const delivery = deliveryOf(batch, group, origins.get(batch)!);
       delivery.isOpen = true;
       delivery.beganMs = performance.now();
-      // Before Node 24, an async context slows down every promise of the process.
-      const handled = clients.writers.size > 0 ? clients.handling.run(delivery, handle, batch) : handle(batch);
+      const handled = clients.handling.run(delivery, handle, batch);
       return handled.finally(() => {
         delivery.isOpen = false;
       });

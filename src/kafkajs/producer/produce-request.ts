@@ -1,6 +1,5 @@
 /** One Produce request, from the encoding of its batches to their outcomes. */
 import { produceApi } from '../../kafka-protocol/messages/produce.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { exchange } from '../exchange.ts';
 import type { Broker } from '../internals.ts';
 import type { Flight, Lane } from './lane.ts';
@@ -57,7 +56,7 @@ export class ProduceRequest {
     const attempts = this.#attempts.filter(({ isCurrent }) => isCurrent);
     if (attempts.length === 0) return false;
     const topicData = Array.from(
-      groupBy(attempts, ({ sends }) => sends.topic.name),
+      Map.groupBy(attempts, ({ sends }) => sends.topic.name),
       ([name, ofTopic]) => ({
         name,
         partitionData: ofTopic.map((each) => ({ index: each.sends.partition, records: this.#encoded.get(each)! })),

@@ -6,7 +6,6 @@
  */
 import type { ProducerBatch, RecordMetadata } from 'kafkajs';
 import { entryOf } from '../../std/entry-of.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { Lane } from './lane.ts';
 import { PartitionSends, type ProducerKind } from './partition-sends.ts';
 import { Partitioning } from './partitioning.ts';
@@ -124,7 +123,7 @@ export class SharedRequests {
       if (this.#admission.isAdmitted(sends)) ready.push({ sends, leader });
       else newcomers.push(sends);
     }
-    for (const ofBroker of groupBy(ready, ({ leader }) => leader.name).values())
+    for (const ofBroker of Map.groupBy(ready, ({ leader }) => leader.name).values())
       this.#sendTo(
         ofBroker[0]!.leader,
         ofBroker.map(({ sends }) => sends),
@@ -137,7 +136,7 @@ export class SharedRequests {
   /** Each round takes one batch of each partition. A partition that gets its turn goes to the back. */
   #sendTo(leader: Leader, ready: readonly PartitionSends[]): void {
     const lane = this.#laneTo(leader);
-    for (let round = ready; round.length > 0 && lane.roomBytes > 0; ) {
+    for (let round = ready; round.length > 0 && lane.roomBytes > 0;) {
       const requests: ProduceRequest[] = [];
       for (const sends of round) {
         const attempt = lane.roomBytes > 0 ? sends.begin(leader, lane) : undefined;

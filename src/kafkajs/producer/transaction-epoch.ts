@@ -9,7 +9,6 @@ import type { Identity } from '../../client/produce-requests.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { addPartitionsToTxnApi } from '../../kafka-protocol/messages/add-partitions-to-txn.ts';
 import { initProducerIdApi } from '../../kafka-protocol/messages/init-producer-id.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { exchange, protocolError, versionFor } from '../exchange.ts';
 import type { Broker, KafkajsError } from '../internals.ts';
 import type { PartitionSends } from './partition-sends.ts';
@@ -101,7 +100,7 @@ export class TransactionEpoch implements Admission {
   async sendOffsets(groupId: string, offsets: readonly SourcedOffset[]): Promise<void> {
     await this.#extend((broker) => broker.addOffsetsToTxn({ ...this.#sender, groupId }));
     this.#isOpen = true;
-    for (const alike of groupBy(offsets, ({ source }) => source?.generation).values())
+    for (const alike of Map.groupBy(offsets, ({ source }) => source?.generation).values())
       await this.#extend((broker) => commitOffsets(this.#kit, broker, { ...this.#sender, groupId }, alike), groupId);
   }
 
@@ -149,7 +148,7 @@ export class TransactionEpoch implements Admission {
       v3AndBelowProducerId: this.#identity.producerId,
       v3AndBelowProducerEpoch: this.#identity.producerEpoch,
       v3AndBelowTopics: Array.from(
-        groupBy(partitions, ({ topic }) => topic.name),
+        Map.groupBy(partitions, ({ topic }) => topic.name),
         ([name, ofTopic]) => ({ name, partitions: ofTopic.map(({ partition }) => partition) }),
       ),
     });

@@ -4,7 +4,6 @@ import type { Identity } from '../../client/produce-requests.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
 import { txnOffsetCommitApi } from '../../kafka-protocol/messages/txn-offset-commit.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { callersGeneration, clients, type Delivery, sourceOf } from '../deliveries.ts';
 import { exchange, protocolError, versionFor } from '../exchange.ts';
 import type { Broker } from '../internals.ts';
@@ -34,7 +33,7 @@ export async function sourcedOffsets(
   const caller = callersGeneration();
   const byCluster = new Map(
     Array.from(
-      groupBy(readers, ({ clusterId }) => clusterId),
+      Map.groupBy(readers, ({ clusterId }) => clusterId),
       ([clusterId, ofCluster]) => [
         clusterId,
         wanted.map(({ topic, partition, offset }) => {
@@ -63,7 +62,7 @@ export async function commitOffsets(
     ...sender,
     ...(isFenced ? { generationId: generation.generationId, memberId: generation.memberId } : {}),
     topics: Array.from(
-      groupBy(offsets, ({ topic }) => topic),
+      Map.groupBy(offsets, ({ topic }) => topic),
       ([name, ofTopic]) => ({
         name,
         partitions: ofTopic.map(({ partition, offset, metadata }) => ({

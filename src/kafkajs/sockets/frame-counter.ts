@@ -16,7 +16,7 @@ export class FrameCounter {
   }
 
   push(chunk: Uint8Array): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#sizeBytesRead < SIZE_BYTES) {
         this.#remaining = this.#remaining * 256 + chunk[at++]!;
         this.#sizeBytesRead++;

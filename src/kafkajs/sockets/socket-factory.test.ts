@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ISocketFactory } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
@@ -201,9 +201,9 @@ describe('createSocketFactory', () => {
   });
 });
 
-it('FrameCounter counts complete frames however the stream is split', () => {
+it('FrameCounter counts complete frames however the stream is split', async () => {
   const sizes = fc.array(fc.nat(600), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 700 }), (lengths, step) => {
       const stream = Buffer.concat(lengths.map((size) => Buffer.of(0, 0, size >> 8, size, ...Buffer.alloc(size, 7))));
       const counter = new FrameCounter();

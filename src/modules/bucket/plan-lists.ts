@@ -18,7 +18,7 @@ export function* planLists(
   rows: readonly (number | undefined)[],
   { listRows, listEdge }: ListRules,
 ): Generator<{ readonly from: number; readonly to: number }> {
-  for (let from = 0; from < rows.length; ) {
+  for (let from = 0; from < rows.length;) {
     let to = from;
     for (let room = listRows; rows[to] !== undefined && rows[to]! <= room; to++) room -= rows[to]!;
     const isFull = rows[to] !== undefined;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodePoint,
@@ -68,8 +68,8 @@ const point: fc.Arbitrary<Point> = fc
   });
 
 describe('a recovery point', () => {
-  it('survives encoding and decoding', () => {
-    fc.assert(
+  it('survives encoding and decoding', async () => {
+    await fc.assert(
       fc.property(point, (written) => {
         const read = decodePoint(encodePoint(written));
         expect({ ...read, metadata: Buffer.from(read.metadata) }).toEqual({
@@ -80,8 +80,8 @@ describe('a recovery point', () => {
     );
   });
 
-  it('is rejected if truncated or if any byte is changed', () => {
-    fc.assert(
+  it('is rejected if truncated or if any byte is changed', async () => {
+    await fc.assert(
       fc.property(point, fc.nat(), fc.integer({ min: 1, max: 255 }), (written, at, change) => {
         const bytes = encodePoint(written);
         expect(() => decodePoint(bytes.subarray(0, at % bytes.length))).toThrow(/point/);

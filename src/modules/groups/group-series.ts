@@ -2,7 +2,6 @@
 import { heaviestOf } from '../../broker/limits/holders.ts';
 import type { Usage } from '../../broker/limits/limit-meter.ts';
 import { sumOf } from '../../broker/metrics/sum-of.ts';
-import { groupBy } from '../../std/group-by.ts';
 import type { GroupSize, ShardSizes } from './group-sizes.ts';
 
 /** The groups that get no series. A leak must not hide the lag of a service whose consumers have all died. */
@@ -10,7 +9,7 @@ export function unreportedGroups(shards: readonly ShardSizes[], offsetsMax: numb
   const unreported = new Set<string>();
   let excess = sumOf(shards, offsetsOf) - offsetsMax;
   if (excess <= 0) return unreported;
-  const byPattern = groupBy(emptyGroups(shards), ({ pattern }) => pattern);
+  const byPattern = Map.groupBy(emptyGroups(shards), ({ pattern }) => pattern);
   const users = Array.from(byPattern.values(), (groups) => ({ groups, offsets: sumOf(groups, offsetsOf) }));
   for (const { groups } of users.sort((some, other) => other.offsets - some.offsets)) {
     for (const { groupId, idleOffsets } of groups.toSorted((some, other) => some.committedMs - other.committedMs)) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { DEFAULT_CONFIG } from '../../../test/fakes/default-config.ts';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
@@ -848,8 +848,8 @@ const arbitraryCommand: fc.Arbitrary<GroupCommand> = fc.oneof(
 );
 
 describe('GroupState', () => {
-  it('gives equal bytes on replicas that applied the same commands, whatever checkpoints they took', () => {
-    fc.assert(
+  it('gives equal bytes on replicas that applied the same commands, whatever checkpoints they took', async () => {
+    await fc.assert(
       fc.property(fc.array(arbitraryCommand, { maxLength: 30 }), fc.nat(30), (commands, restartAt) => {
         const straight = new GroupState();
         let restarted = new GroupState();

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { type BatchOptions, encodeRecordBatch, readRecords } from '../../kafka-protocol/records.ts';
@@ -26,10 +26,10 @@ it.each([
       RECORDS.slice(0, 33).map((_, at) => 1000 + 3 * at),
     ),
   ],
-])('sends only the acquired records of a %s batch', (_, batch) => {
+])('sends only the acquired records of a %s batch', async (_, batch) => {
   const plain = (of: RecordBatch) =>
     readRecords(of).map(({ offset, timestamp, value }) => ({ offset, timestamp, value: value!.join() }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(plain(batch), { minLength: 1, maxLength: batch.recordCount >> 1 }), (acquired) => {
       const sent = deliver(
         batch,

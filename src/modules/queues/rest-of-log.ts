@@ -90,7 +90,7 @@ function hasJobAfter(batch: RecordBatch, nowMs: number): boolean {
   try {
     const records = decompress(batch.codec, batch.records, DECOMPRESSED_BYTES_MAX_DEFAULT);
     if (!mayHaveRunAt(records)) return false;
-    for (const record = new RecordCursor(records, batch.recordCount); record.next(); )
+    for (const record = new RecordCursor(records, batch.recordCount); record.next();)
       if ((runAtOf(record) ?? Number.NaN) > nowMs) return true;
     return false;
   } catch (error) {

@@ -11,7 +11,6 @@ import {
   shareAcknowledgeApi,
   shareFetchApi,
 } from '../../kafka-protocol/messages/share-fetch.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
 import { ID_BYTES_MAX, refuseShareGroup, type Verdict } from '../groups/share/refuse-share-group.ts';
 import { WORKER_ID_LENGTH_MAX } from './record-locks.ts';
@@ -115,7 +114,7 @@ function targetsOf({ topics }: ShareAcknowledgeRequest): AcknowledgedTarget[] {
       claimEpoch: each.claimEpoch,
     })),
   );
-  return Array.from(groupBy(named, keyOf).values(), (same) => ({
+  return Array.from(Map.groupBy(named, keyOf).values(), (same) => ({
     ...same[0]!,
     batches: same.flatMap(({ batches }) => batches),
   }));

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { PartitionShares } from '../../broker/partition/shares/partition-shares.ts';
@@ -222,7 +222,7 @@ const step = fc.tuple(
 );
 
 test('a record has one holder, keeps its backoff and attempts, and is finished once unless it is deleted', async () => {
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 150, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 150, size: 'max' }), async (steps) => {
     const queue = new Queue();
     for (const [name, n, member] of steps) await ACTIONS[name](queue, n, member);
     await queue.drain();

@@ -385,7 +385,7 @@ export class SharePartition {
   ): void {
     const { offsets, source } = queue;
     const skipped = new OffsetRanges<true>();
-    for (let next = offsetMin; limit.isOpen && this.#lockRoom > 0; ) {
+    for (let next = offsetMin; limit.isOpen && this.#lockRoom > 0;) {
       const range = this.#firstOf(queue, next);
       if (range === undefined) break;
       const { from, value: deliveries } = range;

@@ -11,7 +11,6 @@ import type {
   ShareFetchRequest,
   ShareFetchResponse,
 } from '../../kafka-protocol/messages/share-fetch.ts';
-import { groupBy } from '../../std/group-by.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';
 import type { ShareTarget } from '../groups/share/share-calls.ts';
 import { parseAcknowledgements } from './acknowledgements.ts';
@@ -125,7 +124,7 @@ export class ShareRequest {
       Object.assign(each, { currentLeader });
       hinted.add(currentLeader.leaderId);
     }
-    const byTopic = groupBy(this.#responses.values(), ({ topicId }) => topicId);
+    const byTopic = Map.groupBy(this.#responses.values(), ({ topicId }) => topicId);
     return {
       errorCode: ErrorCode.NONE,
       acquisitionLockTimeoutMs: shares.configsOf(this.#session.groupId)['share.record.lock.duration.ms'],

@@ -78,7 +78,7 @@ export class UnpackedBatch {
   #indexOf(offset: number): number {
     const delta = offset - this.#batch.baseOffset;
     let low = 0;
-    for (let high = this.#offsetDeltas.length; low < high; ) {
+    for (let high = this.#offsetDeltas.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#offsetDeltas[middle]! < delta) low = middle + 1;
       else high = middle;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { FakeTierablePartition } from '../../../test/fakes/fake-tierable-partition.ts';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
@@ -126,7 +126,7 @@ const BATCHES = fc.array(
 describe('BucketReader', () => {
   it('returns batches from any offset, for any sizes and limits', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         BATCHES,
         fc.record({
           objectBytes: fc.integer({ min: 1, max: 30_000 }),
@@ -141,7 +141,7 @@ describe('BucketReader', () => {
           await fixture.fill(descriptions.map(testBatch));
           const first = at % log.end;
           const bytes: Uint8Array[] = [];
-          for (let offset = first; offset < log.end; ) {
+          for (let offset = first; offset < log.end;) {
             const read = (await fixture.read(offset, maxBytes))!;
             expect(read.sizeBytes).toBe(read.pieces.reduce((sum, { length }) => sum + length, 0));
             expect(read.nextOffset).toBeGreaterThan(offset);
@@ -191,7 +191,7 @@ describe('BucketReader', () => {
 
   it('finds the first record at or after a timestamp', async () => {
     await fc.assert(
-      fc.asyncProperty(BATCHES, fc.nat(), fc.nat(450), async (descriptions, at, timestampMs) => {
+      fc.property(BATCHES, fc.nat(), fc.nat(450), async (descriptions, at, timestampMs) => {
         const fixture = new Fixture({ objectBytes: 1_000_000 });
         const { log, reader, time } = fixture;
         await fixture.fill(descriptions.map((description) => testBatch({ ...description, records: 1 })));
@@ -208,7 +208,7 @@ describe('BucketReader', () => {
     const { log, time, reader, bucket } = fixture;
     await fixture.fill(Array.from({ length: 400 }, () => testBatch({ valueBytes: 200 })));
     const scan = async (): Promise<void> => {
-      for (let offset = 0; offset < log.end; ) {
+      for (let offset = 0; offset < log.end;) {
         const extent = log.extents.find(({ next }) => next > offset)!;
         offset = (await reader.read(log, extent, offset, { maxBytes: 1_000, atLeastOne: true }))!.nextOffset;
       }
@@ -228,7 +228,7 @@ describe('BucketReader', () => {
     await fixture.fill(Array.from({ length: 300 }, () => testBatch({ valueBytes: 200 })));
     const scan = async (extent: TieredExtent): Promise<number> => {
       let sizeBytes = 0;
-      for (let offset = extent.base; offset < extent.next; ) {
+      for (let offset = extent.base; offset < extent.next;) {
         const read = (await reader.read(log, extent, offset, { maxBytes: 10_000, atLeastOne: true }))!;
         offset = read.nextOffset;
         sizeBytes += read.sizeBytes;
@@ -241,7 +241,7 @@ describe('BucketReader', () => {
 
   it('finishes every replay, with few repeated bytes, however many readers share a cache', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 40 }),
         fc.integer({ min: 2_000, max: 40_000 }),
         fc.constantFrom([100], [700], [100, 700], [2_500]),
@@ -258,7 +258,7 @@ describe('BucketReader', () => {
           };
           const scan = async (extent: TieredExtent): Promise<void> => {
             const alone = withExtents(log, [extent]);
-            for (let offset = extent.base; offset < extent.next; )
+            for (let offset = extent.base; offset < extent.next;)
               offset = (await reader.read(alone, extent, offset, { maxBytes: 1_000, atLeastOne: true }))!.nextOffset;
           };
           await time.settle(Promise.all(log.extents.map(scan)));

@@ -159,7 +159,7 @@ export class ChunkCache {
     const { key } = span;
     const { chunkBytes, limitBytes } = this.#options;
     if (this.#waiting.size > 0 || chunkBytes > limitBytes || this.#nowMs < this.#crowdedUntilMs) return;
-    for (let from = span.from; ; ) {
+    for (let from = span.from; ;) {
       from = endOf(this.#chunksFrom({ ...span, from }), { from });
       if (from >= span.to) return;
       const to = Math.min(end, from + chunkBytes);

@@ -77,7 +77,7 @@ export class DeletedTopics {
   async #remove(topicId: string): Promise<void> {
     const { store, prefix, problems } = this.#options;
     const folder = `${prefix}${TIER}${topicId}/`;
-    for (let after = folder; !this.#isStopped; ) {
+    for (let after = folder; !this.#isStopped;) {
       const { objects, isLast } = await store.list(folder, after);
       const keys = objects.map(({ key }) => key);
       if (keys.length > 0) await store.remove(keys);

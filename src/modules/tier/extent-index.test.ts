@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FakeTierablePartition } from '../../../test/fakes/fake-tierable-partition.ts';
 import { testBatch } from '../../../test/support/partition-fixture.ts';
@@ -14,8 +14,8 @@ const BATCHES = fc.array(
   { minLength: 1, maxLength: 30 },
 );
 
-it('an index lookup returns a batch at or before the target', () => {
-  fc.assert(
+it('an index lookup returns a batch at or before the target', async () => {
+  await fc.assert(
     fc.property(BATCHES, fc.nat(2_000), fc.nat(60), (descriptions, intervalBytes, timestampMs) => {
       const partition = new FakeTierablePartition();
       partition.append([testBatch()]);

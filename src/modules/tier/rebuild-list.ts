@@ -22,7 +22,6 @@ import {
 import { crc32c } from '../../std/crc32c.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import type { ExtentBounds } from '../../std/extent-bounds.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { listPages } from '../../std/list-pages.ts';
 import type { ObjectStore, StoredObject } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
@@ -70,7 +69,7 @@ export async function rebuildList(source: RebuildSource, lost: LostList, isDryRu
   const [, topicId = '', number] = lost.key.split('/');
   const partition = { topicId, partition: Number(number) };
   const name = parseTieredKey(lost.key)!;
-  const candidates = groupBy(await listCandidates(source, partition, name, lost.next), ({ base }) => base);
+  const candidates = Map.groupBy(await listCandidates(source, partition, name, lost.next), ({ base }) => base);
   const described = new Map<Candidate, Promise<HeldExtent | undefined>>();
   const search: Search = { candidates, read: (each) => entryOf(described, each, () => describe(source, each)) };
   let misses = 0;

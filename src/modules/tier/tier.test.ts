@@ -98,7 +98,7 @@ class Fixture {
   async expectWhole(log: FakeTierablePartition): Promise<void> {
     const bytes: Uint8Array[] = [];
     for (const extent of log.extents) {
-      for (let offset = extent.base; offset < extent.next; ) {
+      for (let offset = extent.base; offset < extent.next;) {
         const limit = { maxBytes: 2_000, atLeastOne: true };
         const read = (await this.time.settle(this.tier.cold.read(log, extent, offset, limit)))!;
         bytes.push(...read.pieces);

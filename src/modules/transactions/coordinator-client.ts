@@ -4,7 +4,6 @@ import type { AskTransaction, TransactionLookup, TransactionLookupResult } from 
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { JOIN } from './transaction-messages.ts';
 
 const REQUEST_TIMEOUT_MS = 1_000;
@@ -36,7 +35,7 @@ export class CoordinatorClient {
   };
 
   #send(): void {
-    const byBroker = groupBy(this.#asked, ({ question }) => this.#options.coordinatorOf(question.transactionalId));
+    const byBroker = Map.groupBy(this.#asked, ({ question }) => this.#options.coordinatorOf(question.transactionalId));
     this.#asked = [];
     for (const [broker, all] of byBroker) {
       if (broker === undefined) {

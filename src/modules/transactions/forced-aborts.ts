@@ -10,7 +10,6 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import { groupBy } from '../../std/group-by.ts';
 import type { AbortOutcome, TransactionKey, TransactionShard } from './transaction-shard.ts';
 
 export const ABORT_SERVICE = 'transactions.abort';
@@ -46,7 +45,7 @@ export class ForcedAborts {
     const { cluster } = this.#options;
     const placements = cluster.image.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
     const asked = Array.from(
-      groupBy(placements, ({ groupId }) => cluster.routes.leaderOf(groupId)?.leader),
+      Map.groupBy(placements, ({ groupId }) => cluster.routes.leaderOf(groupId)?.leader),
       ([broker, led]) => this.#ask(broker, { producerId, number, shards: led.map(({ partition }) => partition) }),
     );
     const outcomes = new Set((await Promise.all(asked)).flat());

@@ -4,7 +4,6 @@ import type { TransactionEnd } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Timers } from '../../std/environment.ts';
-import { groupBy } from '../../std/group-by.ts';
 import type { TransactionPartition } from './transaction-command.ts';
 import { END, type Marker } from './transaction-messages.ts';
 
@@ -42,7 +41,7 @@ async function apply(markers: readonly Marker[], { timers, partitionOf }: Marker
     });
     for (const marker of fresh) outcomes.set(marker, errorCode);
   };
-  const byPartition = groupBy(markers, ({ topicId, partition }) => `${topicId}/${partition}`);
+  const byPartition = Map.groupBy(markers, ({ topicId, partition }) => `${topicId}/${partition}`);
   await new Promise<void>((resolve) => {
     const timer = timers.after(ANSWER_AFTER_MS, resolve);
     void Promise.all([...byPartition.values()].map(applyToPartition)).then(() => {

@@ -14,7 +14,6 @@ import type { AskTransaction, TransactionLookup, TransactionLookupResult } from 
 import { TRANSACTIONAL_ID } from '../../broker/security/rights.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { ConnectionOrder } from './connection-order.ts';
 import { CoordinatorClient } from './coordinator-client.ts';
 import { ForcedAborts } from './forced-aborts.ts';
@@ -128,7 +127,10 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
 
   #answer(questions: readonly TransactionLookup[]): Promise<TransactionLookupResult[]> {
     const answers = new Map<TransactionLookup, Promise<TransactionLookupResult>>();
-    const byProducer = groupBy(questions, (each) => `${each.producerId} ${each.producerEpoch} ${each.transactionalId}`);
+    const byProducer = Map.groupBy(
+      questions,
+      (each) => `${each.producerId} ${each.producerEpoch} ${each.transactionalId}`,
+    );
     for (const own of byProducer.values()) {
       const shard = this.shardOf(own[0]!.transactionalId);
       if (typeof shard === 'number') continue;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
@@ -221,7 +221,7 @@ describe('TransactionState', () => {
     }
   });
 
-  it('keeps its invariants under random commands', () => {
+  it('keeps its invariants under random commands', async () => {
     const identity = fc.constantFrom('current', 'before', 'ended', 'first', 'none');
     const step = fc.record({
       what: fc.constantFrom('init', 'join', 'join', 'end', 'end', 'timeOut', 'settled', 'settled', 'restart'),
@@ -229,7 +229,7 @@ describe('TransactionState', () => {
       isCommitted: fc.boolean(),
       isRenewing: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.boolean(), (steps, isNearLastEpoch) => {
         const log = new Log();
         log.init();

@@ -87,7 +87,7 @@ export class GradualRelease {
 }
 
 async function shrink(handle: FileHandle, sizeBytes: number): Promise<void> {
-  for (let left = sizeBytes; left > 0; ) {
+  for (let left = sizeBytes; left > 0;) {
     left = Math.max(0, left - STEP_BYTES);
     await handle.truncate(left);
     // Otherwise the next journal commit would free many steps together.

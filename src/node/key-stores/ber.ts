@@ -19,7 +19,7 @@ export function readBer(bytes: Buffer): BerElement {
 
 export function childrenOf({ contents }: BerElement): BerElement[] {
   const children: BerElement[] = [];
-  for (let at = 0; at < contents.length; ) {
+  for (let at = 0; at < contents.length;) {
     const child = elementAt(contents, at, 0);
     children.push(child);
     at += child.bytes.length;

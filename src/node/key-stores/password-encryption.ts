@@ -91,7 +91,7 @@ export function derivePkcs12({ hash, password, salt, iterations, purpose, length
   const input = Buffer.concat([repeated(salt, blockBytes), repeated(secret, blockBytes)]);
   const diversifier = Buffer.alloc(blockBytes, purpose);
   const pieces: Buffer[] = [];
-  for (let derived = 0; derived < length; ) {
+  for (let derived = 0; derived < length;) {
     let piece = createHash(hash).update(diversifier).update(input).digest();
     for (let round = 1; round < iterations; round++) piece = createHash(hash).update(piece).digest();
     pieces.push(piece);

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KeyStoreError } from './key-store-error.ts';
 import { readKeyStore } from './read-key-store.ts';
@@ -58,10 +58,10 @@ describe('readKeyStore()', () => {
     expect(() => readKeyStore(read(name), passwords)).toThrow(message);
   });
 
-  test('throws only KeyStoreError for corrupt files', () => {
+  test('throws only KeyStoreError for corrupt files', async () => {
     const files = ['java.jks', 'java.p12', 'broker.pem', 'trust.p12', 'trust.jks'].map(read);
     const damage = fc.tuple(fc.constantFrom(...files), fc.nat(), fc.integer({ min: 0, max: 255 }), fc.boolean());
-    fc.assert(
+    await fc.assert(
       fc.property(damage, ([file, position, byte, isCut]) => {
         const at = position % file.length;
         const damaged = Buffer.from(isCut ? file.subarray(0, at) : file);

@@ -1,44 +1,40 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
 import { ALLOCATOR_ENVIRONMENT, applyAllocatorEnvironment, type ReplaceableProcess } from './allocator-environment.ts';
 
 function replacementsOf(facts: Partial<ReplaceableProcess>): unknown[] {
   const execve = vi.fn();
   const command = { execPath: '/node', execArgv: ['--flag'], argv: ['/node', 'a link', 'a b', '$HOME', ''] };
-  applyAllocatorEnvironment({ platform: 'linux', version: 'v22.15.0', env: {}, execve, ...command, ...facts });
+  applyAllocatorEnvironment({ platform: 'linux', version: 'v26.0.0', env: {}, execve, ...command, ...facts });
   return execve.mock.calls;
 }
 
 it('a broker is started again with its arguments, and keeps preset variables', () => {
   const env = { HOME: '/home', MALLOC_TOP_PAD_: '5' };
   expect(replacementsOf({ env })).toEqual([
-    ['/node', ['/node', '--flag', 'a link', 'a b', '$HOME', ''], { ...ALLOCATOR_ENVIRONMENT, ...env }],
+    [
+      '/node',
+      ['/node', '--max-semi-space-size=16', '--flag', 'a link', 'a b', '$HOME', ''],
+      { ...ALLOCATOR_ENVIRONMENT, ...env },
+    ],
   ]);
 });
 
-it('a broker on Node 24 is started again with a smaller young generation, but only once', () => {
-  const facts = { version: 'v24.0.0', env: ALLOCATOR_ENVIRONMENT, argv: ['/node', 'broker'] };
+it('a broker is started again with a smaller young generation, but only once', () => {
+  const facts = { env: ALLOCATOR_ENVIRONMENT, argv: ['/node', 'broker'] };
   const execArgv = ['--max-semi-space-size=16', '--flag'];
   expect(replacementsOf(facts)).toEqual([['/node', ['/node', ...execArgv, 'broker'], ALLOCATOR_ENVIRONMENT]]);
   expect(replacementsOf({ ...facts, execArgv })).toEqual([]);
 });
 
 it.each<Partial<ReplaceableProcess>>([
-  { env: ALLOCATOR_ENVIRONMENT },
-  { version: 'v24.0.0', env: { ...ALLOCATOR_ENVIRONMENT, NODE_OPTIONS: '--max_semi_space_size=64' } },
-  { version: 'v24.0.0', env: { ...ALLOCATOR_ENVIRONMENT, FLOTILLA_NO_TUNING: '1' } },
+  { env: { ...ALLOCATOR_ENVIRONMENT, NODE_OPTIONS: '--max_semi_space_size=64' } },
+  { env: { ...ALLOCATOR_ENVIRONMENT, FLOTILLA_NO_TUNING: '1' } },
   { version: 'v99.0.0', env: ALLOCATOR_ENVIRONMENT },
-  { platform: 'darwin', version: 'v24.0.0' },
-  { platform: 'win32', version: 'v24.0.0' },
+  { platform: 'darwin' },
+  { platform: 'win32' },
   { channel: {} },
 ])('a broker is not started again with %j', (facts) => expect(replacementsOf(facts)).toEqual([]));
-
-it('the systemd unit has the settings, for versions of Node that cannot apply them', () => {
-  const unit = readFileSync(new URL('../../../deploy/flotilla.service', import.meta.url), 'utf8');
-  for (const [name, value] of Object.entries(ALLOCATOR_ENVIRONMENT))
-    expect(unit).toContain(`\nEnvironment=${name}=${value}\n`);
-});
 
 it('freed large buffers are returned to the OS, even between live small ones', () => {
   const program = `require('node:v8').setFlagsFromString('--expose-gc');

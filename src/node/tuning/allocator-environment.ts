@@ -16,7 +16,7 @@ export const ALLOCATOR_ENVIRONMENT: Readonly<Record<string, string>> = {
 export interface ReplaceableProcess
   extends Pick<NodeJS.Process, 'platform' | 'env' | 'execPath' | 'execArgv' | 'argv' | 'version'> {
   readonly channel?: unknown;
-  /** From Node 22.15. */
+  /** Windows has none. */
   execve?(file: string, args: string[], environment: NodeJS.ProcessEnv): void;
 }
 
@@ -24,11 +24,11 @@ export function missingAllocatorSettings({ platform, env }: ReplaceableProcess =
   return platform === 'linux' ? Object.entries(ALLOCATOR_ENVIRONMENT).filter(([name]) => !env[name]) : [];
 }
 
-/** From Node 24, V8's young generation grows to 128 MB, although little in it survives. This is the earlier limit. */
+/** V8's young generation would grow to 128 MB, although little in it survives. */
 export function missingNodeOptions({ platform, version, execArgv, env }: ReplaceableProcess = process): string[] {
   const isSet = /max[-_]semi[-_]space[-_]size/.test([...execArgv, env.NODE_OPTIONS].join());
-  const isNeeded = platform === 'linux' && Number.parseInt(version.slice(1), 10) >= 24;
-  return isNeeded && !isSet && whyUntuned({ env, version }) === undefined ? ['--max-semi-space-size=16'] : [];
+  const isTuned = platform === 'linux' && whyUntuned({ env, version }) === undefined;
+  return isTuned && !isSet ? ['--max-semi-space-size=16'] : [];
 }
 
 /**

@@ -20,5 +20,5 @@ export function readInto(accepted: Socket, onread: OnReadOpts): Socket {
   handle.reading = false;
   holder._handle = null;
   accepted.destroy();
-  return new Socket({ handle, onread } as SocketConstructorOpts);
+  return new Socket({ handle, onread } as unknown as SocketConstructorOpts);
 }

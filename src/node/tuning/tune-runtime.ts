@@ -1,9 +1,8 @@
 /**
  * Sets V8's flags in a process that the broker owns. They cannot be on the command line: one depends on the broker's
- * properties, two change again later, and V8 would reject the bytecode that was cached without them.
+ * properties, and V8 would reject the bytecode that was cached without them.
  */
 import { startScavenging } from './buffer-scavenger.ts';
-import { optimizeLessAtStart } from './compiler-at-start.ts';
 import { tuneGarbageCollector } from './garbage-collector.ts';
 import { whyUntuned } from './tuning-switch.ts';
 
@@ -17,7 +16,7 @@ export function tuneRuntime(memoryShare: number): Tuning {
   const reason = whyUntuned();
   if (reason !== undefined) return { flags: [], summary: `The tuning of Node is off, because ${reason}` };
   return {
-    flags: [...tuneGarbageCollector(memoryShare), ...optimizeLessAtStart(), ...startScavenging()],
+    flags: [...tuneGarbageCollector(memoryShare), ...startScavenging()],
     summary: 'The tuning of Node is on. FLOTILLA_NO_TUNING=1 turns it off',
   };
 }

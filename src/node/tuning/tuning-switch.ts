@@ -1,5 +1,5 @@
 /** Tuning relies on internals of Node and V8, so it is limited to the versions on which its tests have run. */
-export const TUNED_VERSIONS: readonly number[] = [20, 22, 24, 26];
+export const TUNED_VERSIONS: readonly number[] = [26];
 
 /** Undefined if tuning is on. */
 export function whyUntuned({ env, version }: Pick<NodeJS.Process, 'env' | 'version'> = process): string | undefined {

@@ -27,7 +27,7 @@ test.for([
 test.each([
   ['', process.version, whyUntuned({ env: {}, version: process.version }) === undefined],
   ['1', process.version, false],
-  ['0', 'v24.0.0', true],
+  ['0', 'v26.0.0', true],
   ['', 'v99.0.0', false],
 ])('with FLOTILLA_NO_TUNING=%j on Node %s, flags are changed and reported: %s', async (noTuning, version, isTuned) => {
   const program = `
@@ -46,7 +46,6 @@ test.each([
 test('V8 knows the flags that a broker sets', async () => {
   const program = `
     (await import('${new URL('garbage-collector.ts', import.meta.url)}')).tuneGarbageCollector();
-    (await import('${new URL('compiler-at-start.ts', import.meta.url)}')).optimizeLessAtStart();
     (await import('node:v8')).setFlagsFromString('--no-such-flag');`;
   const { stderr } = await promisify(execFile)(process.execPath, [
     '--import',

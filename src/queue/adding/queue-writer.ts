@@ -5,7 +5,6 @@
 import { addressOf, type KafkaClient } from '../../client/kafka-client.ts';
 import { PartitionWriter, type WriterHost } from '../../client/partition-writer.ts';
 import { produceRequest } from '../../client/produce-requests.ts';
-import { DISPOSE } from '../../std/dispose.ts';
 import { entryOf } from '../../std/entry-of.ts';
 import type { TimerHandle } from '../../std/environment.ts';
 import { bootstrapOf, type ClientMachine, clientsFor, suggestSecurity } from '../clients.ts';
@@ -71,7 +70,7 @@ export class QueueWriter {
     try {
       const metadata = await queue.#lookups.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
       queue.#layout.routes.learn(await prepareTopic(queue.#lookups, options, metadata));
-      return { add: queue.#add.bind(queue), close, [DISPOSE]: close } as Queue;
+      return { add: queue.#add.bind(queue), close, [Symbol.asyncDispose]: close } as Queue;
     } catch (error) {
       await close();
       throw error;

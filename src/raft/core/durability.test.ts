@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { logIndex } from '../../std/brands.ts';
 import { Durability } from './durability.ts';
@@ -59,13 +59,13 @@ test('asserts that a completed write was started', () => {
   expect(() => new Durability(logIndex(0)).flushed(1)).toThrow(/was not written/);
 });
 
-test('persistedIndex never covers an entry whose own write is under way', () => {
+test('persistedIndex never covers an entry whose own write is under way', async () => {
   const action = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), count: fc.integer({ min: 1, max: 3 }) }),
     fc.record({ kind: fc.constant('truncate' as const), back: fc.integer({ min: 1, max: 3 }) }),
     fc.record({ kind: fc.constant('flush' as const), share: fc.double({ min: 0, max: 1, noNaN: true }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const durability = new Durability(logIndex(0));
       // writeOf[i]: the write that holds the entry at index i + 1 now.

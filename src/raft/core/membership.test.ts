@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { brokerId, logIndex, replicaId } from '../../std/brands.ts';
 import {
@@ -24,8 +24,8 @@ const ids = (minLength: number): fc.Arbitrary<number[]> =>
   fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength, maxLength: 5 });
 const subset = fc.uniqueArray(fc.integer({ min: 1, max: 6 })).map((list) => new Set(list.map(replicaId)));
 
-test('any two quorums of a membership and one that may follow it share a replica', () => {
-  fc.assert(
+test('any two quorums of a membership and one that may follow it share a replica', async () => {
+  await fc.assert(
     fc.property(ids(1), ids(1), fc.boolean(), subset, subset, (old, next, joint, left, right) => {
       const current = group(old);
       const proposed = group(next, joint ? old : []);

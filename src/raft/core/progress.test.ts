@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { logIndex, replicaId } from '../../std/brands.ts';
 import { REPLICATION_LIMITS } from './options.ts';
@@ -130,14 +130,14 @@ test('a follower of an idle group was caught up until the next entry was sent', 
   expect(progress.caughtUpMs(at(12), 61_000)).toBe(60_000);
 });
 
-test('keeps the match index below the next index, and respects the window, for any order of events', () => {
+test('keeps the match index below the next index, and respects the window, for any order of events', async () => {
   const action = fc.oneof(
     fc.record({ kind: fc.constant('send' as const), value: fc.nat(5) }),
     fc.record({ kind: fc.constant('accept' as const), value: fc.nat(60) }),
     fc.record({ kind: fc.constant('reject' as const), value: fc.nat(60), hint: fc.nat(60) }),
     fc.record({ kind: fc.constantFrom('reset' as const, 'time' as const), value: fc.nat(500) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 80 }), (actions) => {
       const progress = fresh(10);
       let lastIndex = 10;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { brokerId, type ReplicaId, replicaId } from '../../std/brands.ts';
 import { isQuorum, majority, quorumValue, valueReachedBy, valueReachedByVoters, voteResult } from './quorum.ts';
@@ -28,16 +28,16 @@ test('majority() of n overlaps with every other majority of n', () => {
   expect([1, 2, 3, 4, 5, 6, 7].map(majority)).toEqual([1, 2, 2, 3, 3, 4, 4]);
 });
 
-test('valueReachedBy() is the count-th largest value', () => {
-  fc.assert(
+test('valueReachedBy() is the count-th largest value', async () => {
+  await fc.assert(
     fc.property(idSet(1), fc.integer({ min: 1, max: 8 }), valuesById, (ids, count, values) => {
       expect(valueReachedBy(members(ids), count, (id) => values[id]!)).toBe(reachedBy(members(ids), count, values));
     }),
   );
 });
 
-test('quorumValue() is what a majority of each half reached', () => {
-  fc.assert(
+test('quorumValue() is what a majority of each half reached', async () => {
+  await fc.assert(
     fc.property(membership, valuesById, (group, values) => {
       const halves = [group.voters, group.votersOutgoing].filter((half) => half.length > 0);
       const expected = Math.min(...halves.map((half) => reachedBy(half, majority(half.length), values)));
@@ -46,8 +46,8 @@ test('quorumValue() is what a majority of each half reached', () => {
   );
 });
 
-test('any two quorums of one membership share a voter', () => {
-  fc.assert(
+test('any two quorums of one membership share a voter', async () => {
+  await fc.assert(
     fc.property(membership, subset, subset, (group, left, right) => {
       fc.pre(isQuorum(group, (id) => left.has(id)) && isQuorum(group, (id) => right.has(id)));
       expect(group.voters.some(({ replicaId: id }) => left.has(id) && right.has(id))).toBe(true);
@@ -56,8 +56,8 @@ test('any two quorums of one membership share a voter', () => {
   );
 });
 
-test('an election is won by a quorum, and lost when no quorum is possible any more', () => {
-  fc.assert(
+test('an election is won by a quorum, and lost when no quorum is possible any more', async () => {
+  await fc.assert(
     fc.property(
       membership,
       fc.array(fc.option(fc.boolean(), { nil: undefined }), { minLength: 10, maxLength: 10 }),

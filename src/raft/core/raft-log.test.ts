@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { logIndex, term } from '../../std/brands.ts';
 import { emptyLog, RaftLog } from './raft-log.ts';
@@ -98,8 +98,8 @@ function expectedAnswers(model: Model): unknown[] {
   return result;
 }
 
-test('a log answers as a plain array of terms would, through appends, truncations, compactions and resets', () => {
-  fc.assert(
+test('a log answers as a plain array of terms would, through appends, truncations, compactions and resets', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 30 }), (commands) => {
       const log = emptyLog();
       const model = new Model();

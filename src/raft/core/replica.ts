@@ -87,8 +87,7 @@ export class Replica {
 
   /** Committed and flushed here. */
   get applyIndex(): LogIndex {
-    const persistedIndex = this.durability.persistedIndex;
-    return this.#commitIndex < persistedIndex ? this.#commitIndex : persistedIndex;
+    return Math.min(this.#commitIndex, this.durability.persistedIndex) as LogIndex;
   }
 
   get membership(): Membership {

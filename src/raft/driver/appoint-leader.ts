@@ -29,7 +29,7 @@ export async function* unappliedCommands(context: DriverContext, replica: GroupR
   const lastTerm = storage.termAt(replicaId, lastIndex);
   const isSameLog = (): boolean => !replica.removed && storage.termAt(replicaId, lastIndex) === lastTerm;
   try {
-    for (let next = appliedIndex + 1; next <= lastIndex && isSameLog() && next >= storage.firstIndex(replicaId); ) {
+    for (let next = appliedIndex + 1; next <= lastIndex && isSameLog() && next >= storage.firstIndex(replicaId);) {
       const entries = await storage.readEntries(replicaId, logIndex(next), lastIndex, READ_BYTES);
       if (!isSameLog()) return;
       for (const { kind, index, term, payload } of entries) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { brokerId, replicaId } from '../../std/brands.ts';
 import type { Membership } from '../core/types.ts';
@@ -20,8 +20,8 @@ const EXAMPLE: Membership = {
 // version, one voter (id, broker, store), no outgoing voter, one learner
 const EXAMPLE_HEX = '01 01 0000000000000102 00000003 02 a1b2 00 01 0000000100000000 00000004 00'.replaceAll(' ', '');
 
-test('a membership reads back as it was written', () => {
-  fc.assert(
+test('a membership reads back as it was written', async () => {
+  await fc.assert(
     fc.property(membership, (value) => {
       expect(decodeMembership(encodeMembership(value))).toEqual(value);
     }),

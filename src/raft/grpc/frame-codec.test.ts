@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../../std/crc32c.ts';
 import {
@@ -29,8 +29,8 @@ const payloadOf = (frame: IncomingFrame): Uint8Array => {
 };
 
 describe('frame codec', () => {
-  it('writes what protobuf writes and reads it back, for any pieces', () => {
-    fc.assert(
+  it('writes what protobuf writes and reads it back, for any pieces', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 5 }), (pieces) => {
         const whole = Buffer.concat(pieces);
         const encoded = bytesOf(pieces);
@@ -43,8 +43,8 @@ describe('frame codec', () => {
     );
   });
 
-  it('uses the checksum that the caller supplies', () => {
-    fc.assert(
+  it('uses the checksum that the caller supplies', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 5 }), (pieces) => {
         const known = Object.assign([...pieces], { checksum: crc32c(Buffer.concat(pieces)) });
         expect(bytesOf(known)).toEqual(bytesOf(pieces));
@@ -111,10 +111,10 @@ describe('frame codec', () => {
       expect(openPayload(other)).toBeUndefined();
   });
 
-  it('rejects malformed frames without reading past their end', () => {
+  it('rejects malformed frames without reading past their end', async () => {
     expect(() => decodeFrame(seal(Buffer.from([0x0a, 0x05, 1])))).toThrow();
     expect(() => decodeFrame(seal(Buffer.from([0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])))).toThrow();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         try {
           const frame = decodeFrame(seal(Buffer.from(bytes)));

@@ -146,7 +146,9 @@ describe.each([
   describe('as the client', () => {
     const connect = async (served: PeerEndpoint): Promise<Client> => {
       const port = await served.listen({ host: '127.0.0.1', port: 0 });
-      const client = new Client(`127.0.0.1:${port}`, clientCredentials, OPTIONS);
+      // grpc-js would send the IP address as the server's name, which Node rejects.
+      const options = { ...OPTIONS, 'grpc.ssl_target_name_override': 'localhost' };
+      const client = new Client(`127.0.0.1:${port}`, clientCredentials, options);
       endings.push(() => client.close());
       return client;
     };

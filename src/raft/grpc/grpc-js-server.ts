@@ -42,7 +42,9 @@ export class GrpcJsServer {
     const [http2] = (this.#server as unknown as { http2Servers: Map<Http2Server, unknown> }).http2Servers.keys();
     http2!.updateSettings({ initialWindowSize: WINDOW_BYTES });
     http2!.on('session', (session) => session.setLocalWindowSize(WINDOW_BYTES));
-    http2!.on('stream', (stream, headers) => limitStranger(stream, headers[':path'] === LINK_PATH));
+    http2!.on('stream', (stream, headers) =>
+      limitStranger(stream as ServerHttp2Stream, headers[':path'] === LINK_PATH),
+    );
   }
 
   addUnary(path: string, handler: handleUnaryCall<Buffer, Buffer>): void {

@@ -872,7 +872,7 @@ class LossyProxy {
       proxy.#all.push(client, upstream);
       for (const socket of [client, upstream]) socket.on('error', () => {});
       client.once('data', () => proxy.#clients.add(client));
-      client.on('data', (chunk) => {
+      client.on('data', (chunk: Buffer) => {
         if (proxy.changeLength && chunk[FRAME_TYPE_AT] === DATA_FRAME) {
           proxy.changeLength = false;
           chunk[LENGTH_AT] = chunk[LENGTH_AT]! ^ 0x10;

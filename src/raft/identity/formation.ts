@@ -249,7 +249,7 @@ export class ClusterFormation {
     this.#obstacle = undefined;
     this.#undecided = 0;
     this.#updateCandidate();
-    for (let failures = 0; this.#isOpen && failures < FAILURES_MAX; ) {
+    for (let failures = 0; this.#isOpen && failures < FAILURES_MAX;) {
       failures = (await this.#ask(member)) ? 0 : failures + 1;
       if (this.#isOpen) await this.#pause(RETRY_MS_MAX);
     }

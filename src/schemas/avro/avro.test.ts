@@ -1,5 +1,5 @@
 import avsc from 'avsc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { drawAvro, pairsOf } from '../../../test/support/schema-arbitraries.ts';
 import { avroRecord, problemsOf, SIDES, schemaOf } from '../../../test/support/schema-helpers.ts';
@@ -37,8 +37,8 @@ describe('the text of an Avro schema', () => {
     expect(texts.loose).toBe(avro(withField(money)).texts(false).loose);
   });
 
-  it('parses to itself', () => {
-    fc.assert(
+  it('parses to itself', async () => {
+    await fc.assert(
       fc.property(schemas, (schema) => {
         const { stored } = avro(schema).texts(false);
         expect(avro(stored).texts(false).stored).toBe(stored);
@@ -111,10 +111,10 @@ describe('the compatibility of Avro schemas', () => {
 });
 
 describe('Avro values', () => {
-  it('keep all 64 bits of a long', () => {
+  it('keep all 64 bits of a long', async () => {
     const long = avro('"long"');
     expect(long.toJson(hex('8580808080808010'))).toBe('-4503599627370499');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), (value) => {
         expect(long.toJson(long.fromJson(`${value}`))).toBe(`${value}`);
         expect(BigInt(long.toRow(long.fromJson(`${value}`)).fields[0] as bigint)).toBe(value);
@@ -175,10 +175,10 @@ describe('Avro values', () => {
     });
   });
 
-  it('either decode to JSON that encodes to the same value, or are rejected', () => {
+  it('either decode to JSON that encodes to the same value, or are rejected', async () => {
     let decoded = 0;
     const payloads = fc.array(fc.constantFrom(0, 0, 0, 2, 2, 4, 1, 65, 0x81, 0xff), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(schemas, payloads, (text, bytes) => {
         const schema = avro(text);
         for (let length = 0; length <= bytes.length; length++) {

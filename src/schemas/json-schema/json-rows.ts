@@ -1,6 +1,5 @@
 /** Turns JSON into rows by its JSON Schema. Whatever the schema lacks or describes wrongly stays in the row's rest. */
 import type { ValueType } from '../../std/column-types.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { parseDate, parseTime } from '../../std/parse-time.ts';
 import { scaledNumber } from '../../std/scaled-number.ts';
 import { isList, isNumber, isObject, type Json, jsonText, memberOf } from '../exact-json.ts';
@@ -117,7 +116,7 @@ function rowsOf({ root, partsOf }: JsonSchemaDocument, time: Splitter): (json: J
       case 'array':
         return ofArray(branches) ?? AS_TEXT;
       default: {
-        const groups = [...groupBy(branches, isMap).values()].map((group) => ofObject(group) ?? AS_TEXT);
+        const groups = [...Map.groupBy(branches, isMap).values()].map((group) => ofObject(group) ?? AS_TEXT);
         return groups.length === 1 ? groups[0]! : withCopies(AS_TEXT, groups);
       }
     }
@@ -135,12 +134,12 @@ function rowsOf({ root, partsOf }: JsonSchemaDocument, time: Splitter): (json: J
   /** The branches of a union share one struct, in which properties of the same name share a column. */
   function ofObject(branches: Branches): Splitter | undefined {
     const members = branches.flatMap((parts) => [
-      ...groupBy(
+      ...Map.groupBy(
         parts.flatMap((part) => membersOf(part, 'properties')),
         ([name]) => name,
       ),
     ]);
-    const properties = groupBy(members, ([name]) => name);
+    const properties = Map.groupBy(members, ([name]) => name);
     if (properties.size > 0) {
       const described = branches.flat().find((part) => part.properties !== undefined);
       return expansion.enter(described, properties.size, () =>

@@ -1,5 +1,5 @@
 import { Validator } from '@cfworker/json-schema';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { drawJsonSchema, jsonValues, pairsOf } from '../../../test/support/schema-arbitraries.ts';
 import { problemsOf, SIDES, schemaOf } from '../../../test/support/schema-helpers.ts';
@@ -141,10 +141,10 @@ describe('the compatibility of JSON Schemas', () => {
     expect(reader!.canRead(writer!, SIDES).problems).toHaveLength(1);
   });
 
-  it('is never claimed if a value passes only the writer', () => {
-    const values = fc.sample(jsonValues, { numRuns: 400, seed: 1 });
+  it('is never claimed if a value passes only the writer', async () => {
+    const values = await fc.sample(jsonValues, { numRuns: 400, seed: 1 });
     let proven = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(pairsOf(drawJsonSchema), ([reader, writer]) => {
         expect(problemsOf('JSON', writer, writer)).toEqual([]);
         if (JSON.stringify(reader) === JSON.stringify(writer) || problemsOf('JSON', reader, writer).length > 0) return;

@@ -4,7 +4,6 @@ import { mergeFromText } from '@bufbuild/protobuf/txtpb';
 import * as wkt from '@bufbuild/protobuf/wkt';
 import { FieldDescriptorProto_Label as Label, FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
 import protobuf from 'protobufjs';
-import { groupBy } from '../../std/group-by.ts';
 import { SchemaError } from '../schema-error.ts';
 import { jsonNameOf, type PreparedProto, type ProtoOption } from './prepare-proto.ts';
 import { parseDefault, parseString } from './proto-literals.ts';
@@ -82,7 +81,7 @@ class Describer {
       Object.assign(this.#field(field, type), field.partOf ? { oneofIndex: oneofs.indexOf(field.partOf) } : {}),
     );
     // A decoded message would keep the values of both under one key.
-    const twins = [...groupBy(described, ({ name }) => jsonNameOf(name)).values()].find(({ length }) => length > 1);
+    const twins = [...Map.groupBy(described, ({ name }) => jsonNameOf(name)).values()].find(({ length }) => length > 1);
     if (twins !== undefined) {
       const names = twins.map(({ name }) => name).join(' and ');
       throw new SchemaError(`Fields ${names} of ${type.fullName.slice(1)} have the same camel-case name. Rename one`);

@@ -78,7 +78,7 @@ export function prepareProto(source: string): PreparedProto {
     if (token === '{') depth++;
     else if (token === '}') depth--;
     else if (token === '[') {
-      for (let isLast = false; !isLast; ) {
+      for (let isLast = false; !isLast;) {
         const [option, end] = readOption(at + 1);
         replace(at + 1, end, `_${options.push(option) - 1} = 0`);
         isLast = tokens[end] !== ',';

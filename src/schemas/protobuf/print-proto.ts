@@ -3,7 +3,6 @@ import { type DescMessage, isFieldSet, type Message, type Registry } from '@bufb
 import { toText } from '@bufbuild/protobuf/txtpb';
 import * as wkt from '@bufbuild/protobuf/wkt';
 import { FieldDescriptorProto_Label as Label, FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
-import { groupBy } from '../../std/group-by.ts';
 import { jsonNameOf } from './prepare-proto.ts';
 import { defaultLiteral, stringLiteral } from './proto-literals.ts';
 
@@ -62,7 +61,7 @@ class Printer {
     };
     const oneofOf = (field: Field): number =>
       isFieldSet(field, ONEOF) && !field.proto3Optional ? field.oneofIndex : -1;
-    const oneofs = groupBy(message.field, oneofOf);
+    const oneofs = Map.groupBy(message.field, oneofOf);
     for (const field of message.field) {
       const at = positions.get(field.typeName) ?? -1;
       const nested = message.nestedType[at];

@@ -7,7 +7,6 @@ import type { SharePartition } from '../../modules/queues/share-partition.ts';
 import { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import { nodeClock, nodeTimers } from '../../node/node-time.ts';
 import type { Assembly } from '../../server/assemble.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { sleep } from '../../std/sleep.ts';
 import { skipRateLimits } from './skip-rate-limits.ts';
 import type { TestBrokers } from './test-brokers.ts';
@@ -50,7 +49,7 @@ export async function advanceTime(brokers: TestBrokers, byMs: number): Promise<v
 
 function noteLogEnds(brokers: TestBrokers, byMs: number): void {
   const all = brokers.active().flatMap(({ partitions }) => [...partitions.replicas()]);
-  for (const replicas of groupBy(all, ({ topicId, partition }) => `${topicId} ${partition}`).values()) {
+  for (const replicas of Map.groupBy(all, ({ topicId, partition }) => `${topicId} ${partition}`).values()) {
     const { topicId, partition } = replicas[0]!;
     const endOffset = Math.max(...replicas.map(({ stateMachine }) => stateMachine.log.endOffset));
     brokers.skippedOffsets.add(topicId, partition, { endOffset, byMs });

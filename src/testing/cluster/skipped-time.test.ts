@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SkippedTime } from './skipped-time.ts';
 
-test('a shortened limit selects exactly what is too old once the later skips are added to its age', () => {
+test('a shortened limit selects exactly what is too old once the later skips are added to its age', async () => {
   const nowMs = 50;
   const skips = fc.array(fc.record({ atMs: fc.nat(nowMs), byMs: fc.nat(40) }), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(skips, fc.nat(150), (all, limitMs) => {
       const skipped = new SkippedTime();
       for (const { atMs, byMs } of all.toSorted((a, b) => a.atMs - b.atMs)) skipped.add(atMs, byMs);

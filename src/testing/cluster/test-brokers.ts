@@ -6,7 +6,6 @@ import type { Assembly } from '../../server/assemble.ts';
 import type { GroupId } from '../../std/brands.ts';
 import { counted } from '../../std/counted.ts';
 import type { DueTimes } from '../../std/due-time.ts';
-import { groupBy } from '../../std/group-by.ts';
 import { type Log, SILENT_LOG } from '../../std/log.ts';
 import { MemoryPeers } from '../machine/memory-peers.ts';
 import { LOOPBACK } from '../machine/reserve-port.ts';
@@ -195,7 +194,7 @@ export class TestBrokers {
 
   #sides(): Assembly[][] {
     const active = this.active();
-    return [...groupBy(active, ({ id }) => active.find((other) => !this.peers.isCut(id, other.id))).values()];
+    return [...Map.groupBy(active, ({ id }) => active.find((other) => !this.peers.isCut(id, other.id))).values()];
   }
 
   #votes(side: readonly Assembly[]): number {

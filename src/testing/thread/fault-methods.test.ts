@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   clusterForTest,
@@ -42,7 +42,7 @@ describe('faults of brokers', () => {
   test('any faults at the same time resolve, and lose no record', async () => {
     const fault = fc.tuple(fc.constantFrom(...Object.keys(FAULTS)), fc.integer({ min: 1, max: 3 }));
     const faults = fc.uniqueArray(fault, { minLength: 2, selector: ([, broker]) => broker });
-    const property = fc.asyncProperty(faults, fc.boolean(), async (chosen, isReversed) => {
+    const property = fc.property(faults, fc.boolean(), async (chosen, isReversed) => {
       const cluster = await startCluster({ topics: { orders: 1, lone: { partitions: 3, replicas: 1 } } });
       try {
         await cluster.produce('orders', [{ value: 'before' }]);

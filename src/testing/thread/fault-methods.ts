@@ -11,15 +11,7 @@ import type { Match } from '../testing.d.cts';
 import type { Methods } from './inputs.ts';
 
 type FaultMethod =
-  | 'kill'
-  | 'restart'
-  | 'pause'
-  | 'partition'
-  | 'slowDisk'
-  | 'fullDisk'
-  | 'fail'
-  | 'loseAnswer'
-  | 'endFault';
+  'kill' | 'restart' | 'pause' | 'partition' | 'slowDisk' | 'fullDisk' | 'fail' | 'loseAnswer' | 'endFault';
 
 /** The methods that break a cluster and repair it. Each resolves when the brokers have adapted. */
 export function faultMethods(

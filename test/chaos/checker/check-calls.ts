@@ -1,6 +1,5 @@
 /** Checks the calls of one shared producer. They are not in the history, whose values must be unique. */
 import type { RecordMetadata } from 'kafkajs';
-import { groupBy } from '../../../src/std/group-by.ts';
 
 export interface SentRecord {
   readonly topic: string;
@@ -30,7 +29,7 @@ export function checkCalls(calls: readonly Call[], stored: readonly StoredRecord
   const report: Report = (problem, record) => found.push({ problem, record });
   checkCounts(calls, stored, report);
   checkOffsets(calls, stored, report);
-  return [...groupBy(found, ({ problem }) => problem)].map(
+  return [...Map.groupBy(found, ({ problem }) => problem)].map(
     ([problem, all]) => `${all.length} records ${problem}, such as ${nameOf(all[0]!.record)}`,
   );
 }
@@ -38,7 +37,7 @@ export function checkCalls(calls: readonly Call[], stored: readonly StoredRecord
 function checkCounts(calls: readonly Call[], stored: readonly StoredRecord[], report: Report): void {
   const recordsOf = (wanted: Call['outcome']): SentRecord[] =>
     calls.flatMap(({ outcome, records }) => (outcome === wanted ? records : []));
-  const unclaimed = groupBy(stored, nameOf);
+  const unclaimed = Map.groupBy(stored, nameOf);
   const claim = (record: SentRecord): boolean => unclaimed.get(nameOf(record))?.pop() !== undefined;
   for (const record of recordsOf('acknowledged')) if (!claim(record)) report('were lost', record);
   for (const record of recordsOf('unknown')) claim(record);

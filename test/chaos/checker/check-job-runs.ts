@@ -1,5 +1,4 @@
 /** Checks the handlers of a queue with delays and order by key. All processes share one clock. */
-import { groupBy } from '../../../src/std/group-by.ts';
 
 export interface ScheduledJob {
   readonly key: string;
@@ -16,7 +15,7 @@ export interface JobRun {
 
 /** Returns the affected jobs for each kind of violation. */
 export function checkJobRuns(jobs: readonly ScheduledJob[], runs: readonly JobRun[]): Record<string, number[]> {
-  const byKey = groupBy(runs, ({ job }) => jobs[job]!.key);
+  const byKey = Map.groupBy(runs, ({ job }) => jobs[job]!.key);
   const dueMsOf = ({ job }: JobRun): number => jobs[job]!.dueMs;
   const endingAfterStartOf = (run: JobRun): JobRun[] =>
     byKey.get(jobs[run.job]!.key)!.filter(({ job, endMs }) => job !== run.job && endMs > run.startMs);

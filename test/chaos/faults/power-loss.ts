@@ -104,7 +104,7 @@ function readJournal(file: number): JournalRecord[] {
   const { size } = fstatSync(file);
   const header = Buffer.alloc(HEADER_BYTES);
   const records: JournalRecord[] = [];
-  for (let at = 0; at + HEADER_BYTES <= size; ) {
+  for (let at = 0; at + HEADER_BYTES <= size;) {
     readSync(file, header, 0, HEADER_BYTES, at);
     const textBytes = header.readUInt32LE(4);
     // A kill can truncate the last record. Its operation had not started.

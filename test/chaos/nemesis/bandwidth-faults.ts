@@ -28,7 +28,7 @@ async function backfill(context: NemesisContext, durationMs: number): Promise<vo
   const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value: VALUE }));
   try {
     await producer.connect();
-    for (const endMs = performance.now() + durationMs; performance.now() < endMs; )
+    for (const endMs = performance.now() + durationMs; performance.now() < endMs;)
       await Promise.all([producer.send({ topic: TOPIC, messages }), context.sleep(1_000)]);
   } finally {
     await producer.disconnect();

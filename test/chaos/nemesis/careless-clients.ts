@@ -4,7 +4,6 @@
  */
 import kafkajs, { type Kafka, type Producer } from 'kafkajs';
 import { readTopics } from '../../../src/local/demo/read-topics.ts';
-import { groupBy } from '../../../src/std/group-by.ts';
 import { createTopic } from '../../support/clients/raw-client.ts';
 import type { NemesisContext } from './nemesis.ts';
 import { killByRole } from './process-faults.ts';
@@ -98,7 +97,7 @@ async function send(producer: Producer, value: string): Promise<boolean> {
 
 async function judge(context: NemesisContext, outcomes: readonly Outcome[]): Promise<void> {
   const { notes, failures } = context;
-  const stored = groupBy(await readTopics(clientOf(context, 'reader'), [TOPIC]), ({ value }) => value);
+  const stored = Map.groupBy(await readTopics(clientOf(context, 'reader'), [TOPIC]), ({ value }) => value);
   for (const { program, acknowledged, attempts, longestPauseMs } of outcomes) {
     const summary = `${program.clientId}: ${acknowledged.length} of ${attempts} acknowledged, longest pause ${longestPauseMs} ms`;
     notes.push(summary);

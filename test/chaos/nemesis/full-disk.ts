@@ -132,7 +132,7 @@ function fill(path: string, leaveBytes: number): number {
   const { bavail, bsize } = statfsSync(join(path, '..'));
   let left = Math.max(0, bavail * bsize - leaveBytes);
   let written = 0;
-  for (let piece = Buffer.alloc(MEGABYTE); left > 0 && piece.length > 0; ) {
+  for (let piece = Buffer.alloc(MEGABYTE); left > 0 && piece.length > 0;) {
     try {
       const count = writeSync(file, piece, 0, Math.min(piece.length, left));
       written += count;

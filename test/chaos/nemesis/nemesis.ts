@@ -225,7 +225,7 @@ export class NemesisContext {
   /** Waits until no partition is under-replicated. Returns false on timeout. */
   async awaitFullyReplicated(timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs;
-    for (let times = 0; times < WHOLE_LOOKS; ) {
+    for (let times = 0; times < WHOLE_LOOKS;) {
       if (performance.now() > deadlineMs) return false;
       const missing = await Promise.all(this.cluster.ids.map((id) => this.#missingReplicas(id)));
       times = missing.every((count) => count === 0) ? times + 1 : 0;

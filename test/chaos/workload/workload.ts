@@ -192,7 +192,7 @@ export class Workload {
 
   async #readAgain(common: ConstructorParameters<typeof PartitionReader>[0], key: number): Promise<void> {
     const reader = new PartitionReader(common, key);
-    for (let at = -1; !this.#isStopped && reader.position > at; ) {
+    for (let at = -1; !this.#isStopped && reader.position > at;) {
       at = reader.position;
       await reader.poll(POLL_WAIT_MS);
     }

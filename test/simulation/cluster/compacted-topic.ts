@@ -201,7 +201,7 @@ export class CompactedTopic implements Workload {
     const least = this.#keys.map(({ acknowledged }) => acknowledged);
     const beganMs = time.now;
     const found = new Map<number, number>();
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       if (!isWanted()) return;
       const end = await this.#endOf(client, leader);
       if (end !== undefined && position >= end) break;

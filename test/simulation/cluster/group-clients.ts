@@ -161,7 +161,7 @@ export class OffsetRegister extends Actor {
   protected async run(): Promise<void> {
     const { client } = this.context;
     const asking = new Set<Promise<unknown>>();
-    for (let next = 1; this.isRunning; ) {
+    for (let next = 1; this.isRunning;) {
       await this.pace();
       if (this.#isWriter) {
         await this.#offsets.commit(this.#key, next++);

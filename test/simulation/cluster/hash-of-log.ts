@@ -7,7 +7,7 @@ import { Violation } from '../raft-oracle.ts';
 export async function hashOfLog({ log, tier }: PartitionStateMachine): Promise<number> {
   let hash = 0;
   if (log.gapsTo > 0) return hashOfFiles(log);
-  for (let offset = Math.max(log.startOffset, tier.releasedOffset); offset < log.endOffset; ) {
+  for (let offset = Math.max(log.startOffset, tier.releasedOffset); offset < log.endOffset;) {
     const read = await log.read(offset, 64 * 1024, true);
     if (read === undefined || read.sizeBytes === 0) throw new Violation(`${log.directory} cannot be read at ${offset}`);
     for (const piece of read.pieces) hash = crc32c(piece, hash);
@@ -21,7 +21,7 @@ async function hashOfFiles(log: PartitionStateMachine['log']): Promise<number> {
   let hash = 0;
   await log.writeOutNow();
   for (const segment of [...log.segments]) {
-    for (let offset = segment.baseOffset; offset < segment.nextOffset; ) {
+    for (let offset = segment.baseOffset; offset < segment.nextOffset;) {
       const read = await log.readFile(segment, offset, 64 * 1024, segment.writtenBytes);
       if (read === undefined) throw new Violation(`${segment.logPath} cannot be read at ${offset}`);
       // Replicas delete their tiered segments independently.

@@ -36,7 +36,7 @@ export async function shrinkPlan(
   if (plan.groupMembers > 0) await keep({ groupMembers: 0 });
   // Drop half of the fault kinds at a time, then a quarter, down to single ones.
   for (let size = Math.ceil(now().faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let at = 0; at < now().faults.length; ) {
+    for (let at = 0; at < now().faults.length;) {
       const { faults } = now();
       const isSmaller = await keep({ faults: faults.filter((_, index) => index < at || index >= at + size) });
       if (!isSmaller) at += size;

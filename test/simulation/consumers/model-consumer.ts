@@ -1,7 +1,6 @@
 /** A KIP-848 consumer that behaves like Java's: it sends what has changed, and everything after an error. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { consumerGroupHeartbeatApi } from '../../../src/kafka-protocol/messages/consumer-group-heartbeat.ts';
-import { groupBy } from '../../../src/std/group-by.ts';
 import { nameOfCode } from '../../chaos/clients/outcome.ts';
 import type { VirtualClient } from '../cluster/virtual-client.ts';
 import { type MemberStage, ModelMember, RETRIED } from './model-member.ts';
@@ -55,7 +54,7 @@ export class ModelConsumer extends ModelMember {
     const { names, regex, assignor } = this.#subscription;
     const { partitions, nowMs: sentMs } = this;
     const sendsAll = this.#sendsAll;
-    const owned = [...groupBy([...this.owned.values()], ({ topicId }) => topicId)].map(([topicId, each]) => ({
+    const owned = [...Map.groupBy([...this.owned.values()], ({ topicId }) => topicId)].map(([topicId, each]) => ({
       topicId,
       partitions: each.map(({ partition }) => partition),
     }));

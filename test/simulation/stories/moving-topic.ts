@@ -123,7 +123,7 @@ export class MovingTopic {
   async #read(partition: number): Promise<void> {
     const { client } = this.#cluster;
     const leader = RoutedConnection.toLeader(client, MOVED, partition);
-    for (let fetchOffset = 0; fetchOffset < this.#acknowledged[partition]!; ) {
+    for (let fetchOffset = 0; fetchOffset < this.#acknowledged[partition]!;) {
       const topics = [{ topic: MOVED, partitions: [{ partition, fetchOffset, partitionMaxBytes: 50_000 }] }];
       const body = { maxWaitMs: 50, minBytes: 1, maxBytes: 50_000, topics, forgottenTopicsData: [] };
       const answer = await (await leader.get())?.request(fetchApi, 11, body, ANSWER_MS).catch(() => undefined);

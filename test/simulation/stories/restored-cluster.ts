@@ -157,7 +157,7 @@ async function readEverything(
       throw new Violation(`Offset ${fetchOffset} is out of range`);
     return found?.errorCode === ErrorCode.NONE ? (found.records ?? undefined) : undefined;
   };
-  for (let offset = logStartOffset; offset < logEndOffset; ) {
+  for (let offset = logStartOffset; offset < logEndOffset;) {
     const records = await poll(offset).catch((error: unknown) => {
       if (error instanceof Violation) throw error;
       return undefined;

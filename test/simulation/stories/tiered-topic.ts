@@ -45,7 +45,7 @@ export async function fillTieredTopic(cluster: StoryCluster): Promise<void> {
 /** Asks until it has all of them. */
 export async function readAll(cluster: StoryCluster, from = 0, to = RECORDS): Promise<Buffer> {
   const found: Uint8Array[] = [];
-  for (let next = from; next < to; ) {
+  for (let next = from; next < to;) {
     const leader = cluster.leaderOf(TOPIC);
     const connection = leader && (await cluster.client.connect(leader.port));
     const partitions = [{ partition: 0, fetchOffset: next, partitionMaxBytes: 20_000 }];

@@ -2,7 +2,6 @@
 import type { DecodedResponseOf } from '../../../src/kafka-protocol/api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import type { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
-import { groupBy } from '../../../src/std/group-by.ts';
 
 const TOPIC_IDS_FROM_VERSION = 13;
 
@@ -105,7 +104,7 @@ export class ClientSession {
 }
 
 function byTopic<Value>(positions: readonly Position[], valueFor: (position: Position) => Value) {
-  return Array.from(groupBy(positions, ({ topic, topicId }) => topic + topicId).values(), (own) => ({
+  return Array.from(Map.groupBy(positions, ({ topic, topicId }) => topic + topicId).values(), (own) => ({
     topic: own[0]!.topic,
     topicId: own[0]!.topicId,
     partitions: own.map(valueFor),

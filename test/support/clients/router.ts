@@ -10,8 +10,7 @@ import { type Endpoint, openConnection, RETRY_BACKOFF_MS, requestLeaders } from 
 
 /** The leader of a partition, or the coordinator of a group (key type 0) or of a transactional id (1). */
 export type Addressee =
-  | { readonly topic: string; readonly partition: number }
-  | { readonly key: string; readonly keyType: 0 | 1 };
+  { readonly topic: string; readonly partition: number } | { readonly key: string; readonly keyType: 0 | 1 };
 
 export interface RoutedRequest<A extends AnyApi> {
   readonly api: A;
@@ -47,7 +46,7 @@ export class Router {
     const { requestTimeoutMs, deliveryTimeoutMs, onRequest } = this.#options;
     const { api, version, body, codeOf } = request;
     const name = JSON.stringify(addressee);
-    for (const deadlineMs = performance.now() + deliveryTimeoutMs; ; ) {
+    for (const deadlineMs = performance.now() + deliveryTimeoutMs; ;) {
       let connection: Connection | undefined;
       try {
         const broker = this.#routes.get(name) ?? (await this.#find(addressee));

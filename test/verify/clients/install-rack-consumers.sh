@@ -16,11 +16,9 @@ case $1 in
     command="'$there/go-client'"
     ;;
   platformatic)
-    # The project's own version of @platformatic/kafka, the last for Node 20, has neither sessions nor racks.
-    node=node-$(node -p 'process.platform + "-" + process.arch')
-    npm install --loglevel=error --save-exact --prefix "$there" "$node@24.24.0" @platformatic/kafka@2.15.0
+    npm install --loglevel=error --save-exact --prefix "$there" @platformatic/kafka@2.20.0
     cp "$here/rack-consumer.mjs" "$there"
-    command="'$there/node_modules/$node/bin/node' '$there/rack-consumer.mjs'"
+    command="node '$there/rack-consumer.mjs'"
     ;;
 esac
 printf '#!/bin/sh\nexec %s "$@"\n' "${command:?Unknown library $1}" > "$TOOLS/bin/rack-$1"

@@ -19,10 +19,9 @@ case $1 in
     command="'$there/go-client' members"
     ;;
   platformatic)
-    [ -e "$there/node24/bin/node" ] || micromamba create -y -q -p "$there/node24" -c conda-forge nodejs=24
-    npm install --loglevel=error --save-exact --prefix "$there/$1" @platformatic/kafka@2.15.0
+    npm install --loglevel=error --save-exact --prefix "$there/$1" @platformatic/kafka@2.20.0
     cp "$here/node-members.mjs" "$there/$1"
-    command="'$there/node24/bin/node' '$there/$1/node-members.mjs' $1"
+    command="node '$there/$1/node-members.mjs' $1"
     ;;
   confluent-js)
     # Its install script downloads or compiles librdkafka. npm would not run it again for a package that is there.

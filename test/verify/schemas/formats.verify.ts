@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { descriptorsOfBuf, differencesFromBuf } from '../../support/buf-descriptors.ts';
 import { drawAvro, pairsOf } from '../../support/schema-arbitraries.ts';
@@ -26,10 +26,9 @@ const APIS = [
   'monitoring',
 ];
 
-test('Avro has the verdicts and the stored text of the Java library', () => {
-  const pairs = fc
-    .sample(pairsOf(drawAvro), { numRuns: PAIRS, seed: 1 })
-    .map((pair) => pair.map((each) => JSON.stringify(each)));
+test('Avro has the verdicts and the stored text of the Java library', async () => {
+  const drawn = await fc.sample(pairsOf(drawAvro), { numRuns: PAIRS, seed: 1 });
+  const pairs = drawn.map((pair) => pair.map((each) => JSON.stringify(each)));
   const input = pairs.map((pair) => `${pair.join('\t')}\n`).join('');
   const lines = execFileSync('avro-verdicts', { input, encoding: 'utf8', maxBuffer: 2 ** 30 }).split('\n');
   const wrong = pairs.flatMap(([reader, writer], at) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { arbitraryHistory } from '../../../../test/fakes/metadata-commands.ts';
 import { brokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId, replicaId } from '../../../std/brands.ts';
@@ -52,8 +52,8 @@ function replicasOf(state: MetadataState): { id: ReplicaId; group: GroupId; brok
 }
 
 describe('applyMetadataCommand()', () => {
-  test('is a pure function: every broker gets the same bytes and results, and no earlier state changes', () => {
-    fc.assert(
+  test('is a pure function: every broker gets the same bytes and results, and no earlier state changes', async () => {
+    await fc.assert(
       fc.property(arbitraryHistory, (history) => {
         let one = INITIAL;
         let other = INITIAL;
@@ -76,8 +76,8 @@ describe('applyMetadataCommand()', () => {
     );
   });
 
-  test('continues from a decoded state exactly as from the original', () => {
-    fc.assert(
+  test('continues from a decoded state exactly as from the original', async () => {
+    await fc.assert(
       fc.property(arbitraryHistory, fc.nat(), (history, at) => {
         const cut = at % (history.length + 1);
         const state = run(history.slice(0, cut));
@@ -88,8 +88,8 @@ describe('applyMetadataCommand()', () => {
     );
   });
 
-  test('never reuses a group, replica or producer id, and tracks every replica until it is removed', () => {
-    fc.assert(
+  test('never reuses a group, replica or producer id, and tracks every replica until it is removed', async () => {
+    await fc.assert(
       fc.property(arbitraryHistory, (history) => {
         let state = INITIAL;
         const owners = new Map<ReplicaId, string>();

@@ -23,7 +23,7 @@ function setUp() {
     skip: (reader) => reader.skipCompactString(),
   });
   const largestStep = (steps: Steps<unknown>): number => {
-    for (let most = 0; ; ) {
+    for (let most = 0; ;) {
       work.values = 0;
       const { done } = steps.next();
       most = Math.max(most, work.values);

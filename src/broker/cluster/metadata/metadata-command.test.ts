@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { arbitraryCommand } from '../../../../test/fakes/metadata-commands.ts';
 import { brokerId, groupId, logIndex, replicaId, term } from '../../../std/brands.ts';
@@ -232,8 +232,8 @@ describe('metadata commands', () => {
     expect(decodeMetadataCommand(Buffer.from(bytes, 'hex'))).toEqual(command);
   });
 
-  test('survive a round trip', () => {
-    fc.assert(
+  test('survive a round trip', async () => {
+    await fc.assert(
       fc.property(arbitraryCommand, (command) => {
         expect(decodeMetadataCommand(Buffer.concat(encodeMetadataCommand(command)))).toEqual(command);
       }),

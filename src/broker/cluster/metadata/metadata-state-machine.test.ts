@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { arbitraryHistory } from '../../../../test/fakes/metadata-commands.ts';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
@@ -52,7 +52,7 @@ async function* piecesOf(source: CatchUpSource): AsyncGenerator<Uint8Array> {
 describe('MetadataStateMachine', () => {
   test('a checkpoint at any point, inline or in a file, survives power loss and continues to the same state', async () => {
     await fc.assert(
-      fc.asyncProperty(arbitraryHistory, fc.nat(), fc.constantFrom(0, 1 << 20), async (history, at, inlineBytesMax) => {
+      fc.property(arbitraryHistory, fc.nat(), fc.constantFrom(0, 1 << 20), async (history, at, inlineBytesMax) => {
         const machine = new Machine(inlineBytesMax);
         const cut = 1 + (at % history.length);
         const original = machine.open();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { PersistentMap } from './persistent-map.ts';
 
@@ -6,8 +6,8 @@ const keys = fc.constantFrom(...Array.from({ length: 40 }, (_, i) => `topic-${i}
 const steps = fc.array(fc.record({ set: fc.array(fc.tuple(keys, fc.integer())), remove: fc.array(keys) }));
 
 describe('PersistentMap', () => {
-  test('behaves like a Map, and every earlier version stays as it was', () => {
-    fc.assert(
+  test('behaves like a Map, and every earlier version stays as it was', async () => {
+    await fc.assert(
       fc.property(steps, (changes) => {
         let model = new Map<string, number>();
         let map = PersistentMap.empty<string, number>();
@@ -29,8 +29,8 @@ describe('PersistentMap', () => {
     );
   });
 
-  test('changedSince() names exactly the keys that differ', () => {
-    fc.assert(
+  test('changedSince() names exactly the keys that differ', async () => {
+    await fc.assert(
       fc.property(steps, steps, (first, second) => {
         const apply = (map: PersistentMap<string, number>, changes: typeof first): PersistentMap<string, number> =>
           changes.reduce((current, { set, remove }) => current.withChanges(set, remove), map);

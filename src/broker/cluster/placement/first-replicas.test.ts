@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { brokerId } from '../../../std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
@@ -51,8 +51,8 @@ function afterChanges(brokerIds: typeof BROKERS, changes: readonly Change[]) {
   return { created, found: firstReplicasOf(state, placement()) };
 }
 
-test('never takes other replicas for the first ones', () => {
-  fc.assert(
+test('never takes other replicas for the first ones', async () => {
+  await fc.assert(
     fc.property(someBrokers, fc.array(anyChange, { maxLength: 5 }), (brokerIds, changes) => {
       const { created, found } = afterChanges(brokerIds, changes);
       expect(found ?? created).toEqual(created);
@@ -61,9 +61,9 @@ test('never takes other replicas for the first ones', () => {
   );
 });
 
-test('finds them after any number of lost disks, or after a reassignment', () => {
+test('finds them after any number of lost disks, or after a reassignment', async () => {
   const changes = fc.oneof(fc.array(lostDisk), fc.tuple(move));
-  fc.assert(
+  await fc.assert(
     fc.property(someBrokers, changes, (brokerIds, changes) => {
       const { created, found } = afterChanges(brokerIds, changes);
       expect(found).toEqual(created);

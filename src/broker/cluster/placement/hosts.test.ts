@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Member } from '../../../raft/core/types.ts';
 import { type BrokerId, brokerId, groupId, replicaId } from '../../../std/brands.ts';
@@ -99,8 +99,8 @@ const leadersOf = (placed: Placed): number[] => placed.map((ids) => ids[0]!);
 const anySizes = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 3, maxLength: 5 });
 
 describe('new partitions', () => {
-  test('have one replica on a host, whichever brokers of one host are offline', () => {
-    fc.assert(
+  test('have one replica on a host, whichever brokers of one host are offline', async () => {
+    await fc.assert(
       fc.property(anySizes, fc.subarray([1, 1001, 2001, 3001]), fc.integer(), (sizes, offline, seed) => {
         for (const ids of place(cluster(sizes), [9], seed, offline)) {
           expect(distinct(ids, hostOf)).toBe(3);
@@ -110,9 +110,9 @@ describe('new partitions', () => {
     );
   });
 
-  test('stay in one lane, with even replicas and leaders, in one topic or in many', () => {
+  test('stay in one lane, with even replicas and leaders, in one topic or in many', async () => {
     const [hosts, lanes] = [fc.integer({ min: 3, max: 5 }), fc.integer({ min: 1, max: 4 })];
-    fc.assert(
+    await fc.assert(
       fc.property(
         hosts,
         lanes,
@@ -136,8 +136,8 @@ describe('new partitions', () => {
     );
   });
 
-  test('use all brokers of unequal hosts', () => {
-    fc.assert(
+  test('use all brokers of unequal hosts', async () => {
+    await fc.assert(
       fc.property(anySizes, fc.integer(), (sizes, seed) => {
         const state = cluster(sizes);
         expect(new Set(place(state, [24], seed).flat()).size).toBe(state.brokers.size);
@@ -153,13 +153,13 @@ describe('new partitions', () => {
 });
 
 describe('moves', () => {
-  test('separate any replicas, empty leaving brokers, and end', () => {
+  test('separate any replicas, empty leaving brokers, and end', async () => {
     const cases = anySizes.map(cluster).chain((state) => {
       const ids = [...state.brokers.keys()];
       const placed = fc.array(fc.shuffledSubarray(ids, { minLength: 1, maxLength: 3 }), { maxLength: 20 });
       return fc.tuple(fc.constant(state), placed, fc.subarray(ids, { maxLength: 3 }));
     });
-    fc.assert(
+    await fc.assert(
       fc.property(cases, fc.boolean(), ([state, placed, leaving], isSpreading) => {
         const hosts = distinct(
           [...state.brokers.keys()].filter((id) => !leaving.includes(id)),
@@ -174,9 +174,9 @@ describe('moves', () => {
     );
   });
 
-  test('end in lanes and on all racks after a rebalance', () => {
+  test('end in lanes and on all racks after a rebalance', async () => {
     const sizes = fc.tuple(fc.integer({ min: 3, max: 6 }), fc.integer({ min: 1, max: 3 }));
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.integer(), ([count, size], seed) => {
         const brokers = standings(cluster(new Array(count).fill(size)));
         const rackOf = (id: number): number => hostOf(id) % 3;
@@ -230,9 +230,9 @@ test.each([
   expect(next.map((voter) => voter.brokerId)).toEqual(expected);
 });
 
-test('metadata voters end up on separate hosts and on as many racks as possible', () => {
+test('metadata voters end up on separate hosts and on as many racks as possible', async () => {
   const cases = fc.tuple(anySizes, fc.array(fc.constantFrom(...'xyz'), { minLength: 5, maxLength: 5 }));
-  fc.assert(
+  await fc.assert(
     fc.property(cases, fc.integer(), ([sizes, racks], seed) => {
       const ids = [...cluster(sizes).brokers.keys()];
       const rackOf = (id: number): string => racks[hostOf(id) - 1]!;

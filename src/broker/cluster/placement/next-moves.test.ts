@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type BrokerId, brokerId, groupId, replicaId } from '../../../std/brands.ts';
 import type { PartitionPlacement, TopicImage } from '../metadata/metadata-image.ts';
@@ -148,7 +148,7 @@ describe('nextMoves()', () => {
     }
   });
 
-  test('converges to an even placement without leaving brokers, with the same replication factors', () => {
+  test('converges to an even placement without leaving brokers, with the same replication factors', async () => {
     const partitions = fc.array(fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 3 }), {
       maxLength: 12,
     });
@@ -156,7 +156,7 @@ describe('nextMoves()', () => {
       minLength: 3,
       maxLength: 3,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(partitions, partitions, states, (orders, users, some) => {
         const before = topicsOf({ orders, users });
         const brokers = [...some, 'active' as const, 'active' as const, 'active' as const].map((state, i) =>

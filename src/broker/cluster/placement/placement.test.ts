@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
@@ -32,8 +32,8 @@ function spread(counts: ReadonlyMap<BrokerId, number>, brokers: readonly Placeme
 }
 
 describe('placePartitions()', () => {
-  test('never places a partition twice on one broker and spreads it over as many racks as there are', () => {
-    fc.assert(
+  test('never places a partition twice on one broker and spreads it over as many racks as there are', async () => {
+    await fc.assert(
       fc.property(clusters, fc.integer({ min: 1, max: 40 }), fc.integer(), ({ brokers, factor }, partitions, seed) => {
         const placed = placePartitions(brokers, partitions, factor, emptyLoad(), new SeededRandom(seed), NO_HOSTS);
         const rackOf = new Map(brokers.map((broker) => [broker.brokerId, broker.rack ?? `own-${broker.brokerId}`]));
@@ -50,8 +50,8 @@ describe('placePartitions()', () => {
     );
   });
 
-  test('balances replicas and preferred leaders of a topic within one', () => {
-    fc.assert(
+  test('balances replicas and preferred leaders of a topic within one', async () => {
+    await fc.assert(
       fc.property(clusters, fc.integer({ min: 1, max: 60 }), fc.integer(), ({ brokers, factor }, partitions, seed) => {
         const load = emptyLoad();
         placePartitions(brokers, partitions, factor, load, new SeededRandom(seed), NO_HOSTS);
@@ -61,9 +61,9 @@ describe('placePartitions()', () => {
     );
   });
 
-  test('keeps many topics balanced: replicas within one, and leaders within three', () => {
+  test('keeps many topics balanced: replicas within one, and leaders within three', async () => {
     const topics = fc.array(fc.integer({ min: 1, max: 20 }), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(clusters, topics, fc.integer(), ({ brokers, factor }, partitionCounts, seed) => {
         const load = emptyLoad();
         const random = new SeededRandom(seed);

@@ -8,7 +8,6 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import type { Clock } from '../../../std/environment.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import { definePeerService, json } from '../../calls/peer-service.ts';
 import type { PartitionLog } from '../../partition/partition-log.ts';
 import type { BrokerRoutes } from '../membership/broker-routes.ts';
@@ -49,7 +48,7 @@ export class PreferredLeaders {
   /** Per group: NONE, ELECTION_NOT_NEEDED, or an error such as PREFERRED_LEADER_NOT_AVAILABLE (offline or lagging). */
   async elect(groupIds: readonly GroupId[], timeoutMs: number): Promise<ReadonlyMap<GroupId, ErrorCode>> {
     const { brokerId, routes } = this.#options;
-    const byLeader = groupBy(new Set(groupIds), (groupId) => routes.leaderOf(groupId)?.leader);
+    const byLeader = Map.groupBy(new Set(groupIds), (groupId) => routes.leaderOf(groupId)?.leader);
     const codes = new Map<GroupId, ErrorCode>();
     await Promise.all(
       [...byLeader].map(async ([leader, led]) => {

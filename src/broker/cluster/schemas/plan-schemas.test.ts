@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RegistryError } from '../../../admin-api/registry-error.ts';
 import { planSchemas, type SchemaRequest, type SentSchema } from './plan-schemas.ts';
@@ -53,8 +53,8 @@ function editsOf(state: SchemaState, request: SchemaRequest) {
   }
 }
 
-test('an id keeps its meaning, nothing dangles, a repeated request changes nothing, and a checkpoint plans alike', () => {
-  fc.assert(
+test('an id keeps its meaning, nothing dangles, a repeated request changes nothing, and a checkpoint plans alike', async () => {
+  await fc.assert(
     fc.property(fc.array(steps, { maxLength: 60, size: 'max' }), (all) => {
       const meanings = new Map<number, string>();
       let state = SchemaState.EMPTY;

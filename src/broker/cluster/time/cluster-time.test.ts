@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import { brokerId } from '../../../std/brands.ts';
@@ -53,10 +53,10 @@ describe('ClusterTime', () => {
     expect(time.stampNowMs()).toBe(NOW_MS);
   });
 
-  it('ignores a wrong minority of clocks for deletion and timestamps', () => {
+  it('ignores a wrong minority of clocks for deletion and timestamps', async () => {
     const wrong = fc.option(fc.integer({ min: -2_000, max: 2_000 }), { nil: undefined });
     const right = fc.integer({ min: -10_000, max: 10_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 3 }).chain((majority) =>
           fc.record({

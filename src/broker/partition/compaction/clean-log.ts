@@ -331,7 +331,7 @@ class LogCleaning {
   /** Skips what retention deletes meanwhile. Resolves to false if the segment was replaced or the cleaner stopped. */
   async #eachBatchOf(segment: LogSegment, from: number, visit: Visit): Promise<boolean> {
     const log = this.#log;
-    for (let offset = from; offset < segment.nextOffset; ) {
+    for (let offset = from; offset < segment.nextOffset;) {
       if (this.#tools.isStopped() || log.isClosed) return false;
       const { budgets } = this.#tools;
       const read = segment.isDropped

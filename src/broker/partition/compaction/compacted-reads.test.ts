@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   batchesCommand,
@@ -33,7 +33,7 @@ async function compactedLog() {
 it('a read of a compacted log returns the next batches or none, for any offset and limit', async () => {
   const records = fc.array(fc.tuple(fc.nat(9), fc.constantFrom(10, 300, 900)), { minLength: 10, maxLength: 30 });
   await fc.assert(
-    fc.asyncProperty(records, async (written) => {
+    fc.property(records, async (written) => {
       const { fixture, log, put, compact, offsetsOf } = await compactedLog();
       for (const [key, valueBytes] of written) put(`${key}`, valueBytes);
       await compact();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
@@ -9,7 +9,7 @@ const MAX_TIMESTAMP_AT = 35;
 
 test('a filtered batch keeps any base timestamp, even one in nanoseconds', () =>
   fc.assert(
-    fc.asyncProperty(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), async (timestamp) => {
+    fc.property(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), async (timestamp) => {
       const records = ['a', 'b'].map((key) => ({ timestamp: 0, key: Buffer.from(key), value: Buffer.from(key) }));
       const batch = Buffer.from(encodeRecordBatch(records));
       for (const at of [BASE_TIMESTAMP_AT, MAX_TIMESTAMP_AT]) batch.writeBigInt64BE(timestamp, at);

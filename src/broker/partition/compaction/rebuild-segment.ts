@@ -28,7 +28,7 @@ export async function rebuildSegment(
   const { localStartOffset } = log;
   const rebuilt = new ReplacementSegments(log, [damaged], Math.max(log.gapsTo, localStartOffset));
   try {
-    for (let offset = baseOffset; offset < nextOffset; ) {
+    for (let offset = baseOffset; offset < nextOffset;) {
       const bytes = await read(Math.max(offset, localStartOffset));
       const next = bytes && addIntact(bytes, { offset, nextOffset, log, rebuilt });
       if (next === undefined || !(await rebuilt.write())) return undefined;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { brotliDecompressSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   batchesCommand,
@@ -109,7 +109,7 @@ it('continues with leaders that are compacted to different degrees, and ends wit
     },
   );
   await fc.assert(
-    fc.asyncProperty(fc.nat(), interruptions, async (seed, attempts) => {
+    fc.property(fc.nat(), interruptions, async (seed, attempts) => {
       const [compacted, follower] = await pair();
       const untouched = new PartitionFixture({ ...OPTIONS, time: compacted.time });
       await untouched.start();

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type IdRow, IdTable } from './id-table.ts';
 
@@ -15,8 +15,8 @@ const steps = fc.array(
   { maxLength: 12 },
 );
 
-test('the table acts like a map, its bytes do not depend on the salt, and a snapshot never changes', () => {
-  fc.assert(
+test('the table acts like a map, its bytes do not depend on the salt, and a snapshot never changes', async () => {
+  await fc.assert(
     fc.property(steps, fc.integer(), (all, salt) => {
       const model = new Map<number, IdRow>();
       const steady = new IdTable(0);

@@ -16,8 +16,7 @@ export interface IdTerms {
 }
 
 export type IdVerdict =
-  | { readonly kind: 'free' | 'full' }
-  | { readonly kind: 'taken'; readonly taken: readonly TakenId[] };
+  { readonly kind: 'free' | 'full' } | { readonly kind: 'taken'; readonly taken: readonly TakenId[] };
 
 export class JobIds {
   readonly #table: IdTable;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EpochTable } from './epoch-table.ts';
 
@@ -42,8 +42,8 @@ describe('EpochTable', () => {
     expect(moved.rows).toEqual([{ epoch: 7, startOffset: 20 }]);
   });
 
-  it('knows the epoch of every record', () => {
-    fc.assert(
+  it('knows the epoch of every record', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 2 }), { minLength: 1, maxLength: 60 }), fc.nat(), (steps, cut) => {
         const epochs: number[] = [];
         const subject = new EpochTable();

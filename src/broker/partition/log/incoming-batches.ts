@@ -88,7 +88,7 @@ export class IncomingBatches {
     if (offset > this.#gapsTo) {
       throw new CatchUpDataError(`The snapshot continues at offset ${offset} instead of ${this.#nextOffset}`);
     }
-    for (let from = Math.max(this.#nextOffset, this.#knownTo()); from < offset; ) {
+    for (let from = Math.max(this.#nextOffset, this.#knownTo()); from < offset;) {
       const last = this.segments.at(-1);
       const segment = last !== undefined && from < last.offsetLimit ? last : await this.#begin(from);
       from = Math.min(offset, segment.offsetLimit);

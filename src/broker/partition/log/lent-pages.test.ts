@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { batchesCommand, PartitionFixture, testBatch } from '../../../../test/support/partition-fixture.ts';
 import { PageOwner } from '../../../std/page-owner.ts';
@@ -27,7 +27,7 @@ async function startLog(budgetBytes = 2 ** 20) {
 describe('lent pages', () => {
   it('keep their bytes while any reader holds them, whatever the others release', async () => {
     const step = fc.record({ reader: fc.nat(2), appends: fc.nat(4), use: fc.constantFrom('own', 'hold', 'release') });
-    const property = fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 40 }), async (steps) => {
+    const property = fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), async (steps) => {
       const { fixture, log, append, read } = await startLog();
       const offsets = [0, 38, 38];
       const held = [];

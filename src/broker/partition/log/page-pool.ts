@@ -110,9 +110,9 @@ export function pageClassOf(bytes: number): number {
   return Math.ceil(bytes / step) * step;
 }
 
-/** Moves at least `keptBytes` to a new buffer without a copy. Node 20 has no `transfer`, and always moves all. */
+/** Moves `keptBytes` to a new buffer without a copy. */
 function detach(page: Uint8Array, keptBytes: number): ArrayBuffer {
-  const buffer = page.buffer as ArrayBuffer & { transfer?(length: number): ArrayBuffer };
+  const buffer = page.buffer as ArrayBuffer;
   assert(buffer.byteLength === page.length, 'A page must be a whole buffer');
-  return buffer.transfer?.(keptBytes) ?? structuredClone(buffer, { transfer: [buffer] });
+  return buffer.transfer(keptBytes);
 }

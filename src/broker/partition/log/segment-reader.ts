@@ -134,7 +134,7 @@ export async function rebuildIndexes(shared: Shared, segment: LogSegment, interv
   const use = await shared.files.use(segment.logPath);
   try {
     const reader = new SegmentWindow(segment, use.file, limit, BATCH_HEADER_BYTES);
-    for (let position = 0, bytesSinceEntry = 0; position < limit; ) {
+    for (let position = 0, bytesSinceEntry = 0; position < limit;) {
       const at = await reader.batch(position, expected);
       expected = storedNextOffset(reader.bytes, at);
       if (storedMaxTimestampMs(reader.bytes, at) > maxTimestampMs) {

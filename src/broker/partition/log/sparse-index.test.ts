@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OffsetIndex, TimeIndex } from './sparse-index.ts';
 
@@ -39,7 +39,7 @@ describe('sparse indexes', () => {
     expect(index.findInFile(read, 15)).toEqual({ relativeOffset: 10, position: 1000 });
   });
 
-  it('match a linear search, whether entries are in memory or in the file', () => {
+  it('match a linear search, whether entries are in memory or in the file', async () => {
     const steps = fc.array(
       fc.oneof(
         { weight: 40, arbitrary: fc.integer({ min: 1, max: 5 }) },
@@ -47,7 +47,7 @@ describe('sparse indexes', () => {
       ),
       { minLength: 1, maxLength: 1500 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.integer({ min: 0, max: 3 }), (all, late) => {
         const index = new OffsetIndex();
         const times = new TimeIndex();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
@@ -35,9 +35,9 @@ class Partition {
 }
 
 describe('the digest of a batch', () => {
-  it('is the checksum of its records, whatever its header says', () => {
+  it('is the checksum of its records, whatever its header says', async () => {
     const values = fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(values, fc.nat(), fc.nat(), (each, timestamp, baseSequence) => {
         const batchAt = (timestamp: number, baseSequence: number) =>
           encodeRecordBatch(
@@ -109,14 +109,14 @@ describe('a batch with a digest', () => {
     expect(partition.write(0, 1, { number: 4, mayRewind: true })).toBe(1);
   });
 
-  it('gets the same verdict after a checkpoint', () => {
+  it('gets the same verdict after a checkpoint', async () => {
     const digest = fc.option(fc.constantFrom(0, 1, 0xffff_ffff), { nil: undefined });
     const write = fc.tuple(
       fc.nat(4),
       digest,
       fc.record({ count: fc.integer({ min: 1, max: 2 }), mayRewind: fc.boolean() }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write, { maxLength: 20 }), (writes) => {
         const [running, restarted] = [new Partition(), new Partition()];
         for (const each of writes) {
@@ -140,10 +140,10 @@ describe('the command for digested batches', () => {
     );
   });
 
-  it('reads the same from pieces and from one buffer', () => {
+  it('reads the same from pieces and from one buffer', async () => {
     const content = fc.record({ digest: fc.integer({ min: 0, max: 2 ** 32 - 1 }), mayRewind: fc.boolean() });
     const rows = fc.array(fc.tuple(fc.maxSafeNat(), fc.option(content, { nil: undefined })), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(rows, (each) => {
         const header = { timeMs: 3, numbers: each.map(([number]) => number), contents: each.map(([, what]) => what) };
         const batches = each.map(() => encodeRecordBatch([{ timestamp: 0, value: null }]));

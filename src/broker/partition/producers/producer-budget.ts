@@ -1,7 +1,6 @@
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { GroupId } from '../../../std/brands.ts';
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import { binary, bool, int32, int64, nothing, repeated, struct, versioned } from '../../calls/binary.ts';
 import { definePeerService } from '../../calls/peer-service.ts';
 import { type Holder, heaviestOf } from '../../limits/holders.ts';
@@ -106,7 +105,7 @@ export class ProducerBudget {
     const crowded = all.filter(({ producerCount }) => producerCount > share);
     const isFull = count >= this.limit * FULL_SHARE;
     const keep = count >= this.limit * EXHAUSTED_SHARE ? 0 : share;
-    for (const [leader, led] of groupBy(crowded, ({ group }) => raft.leaderOf(group.groupId)?.leader)) {
+    for (const [leader, led] of Map.groupBy(crowded, ({ group }) => raft.leaderOf(group.groupId)?.leader)) {
       if (leader === undefined) continue;
       const groupIds = led.map(({ group }) => group.groupId);
       // The next check retries.

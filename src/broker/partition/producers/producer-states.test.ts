@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
@@ -142,8 +142,8 @@ describe('ProducerStates', () => {
     { maxLength: 80 },
   );
 
-  it('agrees with a model that keeps everything', () => {
-    fc.assert(
+  it('agrees with a model that keeps everything', async () => {
+    await fc.assert(
       fc.property(commands, (steps) => {
         let states = new ProducerStates();
         const model = new NaiveProducers();

@@ -1,7 +1,6 @@
 /** The worker thread's work on one batch: it validates it, and may give it another codec. It decompresses once. */
 import { compress } from '../../../kafka-protocol/compress.ts';
-import { Codec, canDecompress, decompress } from '../../../kafka-protocol/compression.ts';
-import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { Codec, decompress } from '../../../kafka-protocol/compression.ts';
 import { type Inspection, inspectBatch } from '../../../kafka-protocol/inspect-batch.ts';
 import { RECORD_BATCH_HEADER_BYTES, withRecords } from '../../../kafka-protocol/record-batch.ts';
 import { assert } from '../../../std/assert.ts';
@@ -33,10 +32,6 @@ export function validateBatch(records: Uint8Array, { limits }: ValidationTask): 
 
 /** Never throws for anything that a client can send. */
 export function recompressBatch(records: Uint8Array, { limits, codec, level }: RecompressionTask): Work {
-  if (!canDecompress(codec)) {
-    const message = "The topic's compression.type is not available on this broker";
-    return { result: { kind: 'refused', errorCode: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, message }, workBytes: 0 };
-  }
   const inspection = inspectBatch(records, { ...limits, keepsRecords: true, listedRecordsMax: LISTED_RECORDS_MAX });
   // It may have expanded to the limit before it was refused.
   if (inspection.kind === 'refused') return { result: inspection, workBytes: limits.decompressedBytesMax };

@@ -166,7 +166,7 @@ export class PartitionRepair {
     const { log, group } = target;
     const { resources, peers } = this.#options;
     await log.writeOutNow();
-    for (let offset = range.from; offset < range.to; ) {
+    for (let offset = range.from; offset < range.to;) {
       if (log.isClosed || offset < log.localStartOffset || offset >= log.endOffset) return false;
       const segment = log.segmentOf(offset);
       const own = await findBatch(resources, segment, offset);

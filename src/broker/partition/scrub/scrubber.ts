@@ -400,7 +400,7 @@ export class Scrubber {
     const { log } = target;
     await log.writeOutNow();
     try {
-      for (let { offset } = place; offset >= log.localStartOffset && offset < log.endOffset; ) {
+      for (let { offset } = place; offset >= log.localStartOffset && offset < log.endOffset;) {
         const segment = log.segmentOf(offset);
         const read = await log.readFile(segment, offset, place.maxBytes, segment.writtenBytes);
         if (read === undefined || read.bytes.length > 0) return read?.bytes;
@@ -424,7 +424,7 @@ export class Scrubber {
     await log.writeOutNow();
     const digest = { sizeBytes: 0, checksum: 0 };
     try {
-      for (let offset = range.from; offset < range.to; ) {
+      for (let offset = range.from; offset < range.to;) {
         if (log.isClosed || !hasRange(log, { from: offset, to: range.to })) return undefined;
         const segment = log.segmentOf(offset);
         if (segment.gapsTo > 0) return undefined;

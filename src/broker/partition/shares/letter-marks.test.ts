@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { HANDLINGS, type Handling } from '../../../kafka-protocol/jobs-api.ts';
@@ -37,7 +37,7 @@ class Group {
   }
 }
 
-it('marks each letter once, through checkpoints, and revives only the retried jobs', () => {
+it('marks each letter once, through checkpoints, and revives only the retried jobs', async () => {
   const step = fc.record({
     offset: fc.nat(4),
     round: fc.nat(2),
@@ -66,7 +66,7 @@ it('marks each letter once, through checkpoints, and revives only the retried jo
       model.map(({ rounds, job }) => [rounds, job === 'finished']),
     );
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it('marks all letters of a command or none, and keeps the marks through a reset', () => {

@@ -53,7 +53,7 @@ export class OffsetRanges<Value> {
 
   within({ from, to }: OffsetRange): ValuedRange<Value>[] {
     const found: ValuedRange<Value>[] = [];
-    for (let next = from; next < to; ) {
+    for (let next = from; next < to;) {
       const range = this.#rangeFrom(next);
       if (range === undefined || range.from >= to) break;
       found.push({ from: Math.max(from, range.from), to: Math.min(to, range.to), value: range.value });
@@ -118,7 +118,7 @@ export class OffsetRanges<Value> {
   /** The first chunk that ends after the offset, or else the last one. */
   #chunkOf(offset: number): number {
     let low = 0;
-    for (let high = this.#chunks.length - 1; low < high; ) {
+    for (let high = this.#chunks.length - 1; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#chunks[middle]!.at(-1)!.to <= offset) low = middle + 1;
       else high = middle;
@@ -129,7 +129,7 @@ export class OffsetRanges<Value> {
 
 function indexIn(spans: readonly OffsetRange[], offset: number): number {
   let low = 0;
-  for (let high = spans.length; low < high; ) {
+  for (let high = spans.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (spans[middle]!.to <= offset) low = middle + 1;
     else high = middle;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { PartitionShares, SHARE_GROUPS_PER_PARTITION_MAX } from './partition-shares.ts';
@@ -11,7 +11,7 @@ const NEW = `released 0 ${JSON.stringify(NO_DETAILS)}`;
 const apply = (shares: PartitionShares, change: ShareChange, index = 1) =>
   shares.apply(decodeShareChange(encodeShareCommand(change))!, index, LOG);
 
-it('agrees with a list of all records, through checkpoints, and merges equal neighbours', () => {
+it('agrees with a list of all records, through checkpoints, and merges equal neighbours', async () => {
   const outcome = fc.constantFrom(
     'accepted',
     'skipped',
@@ -32,7 +32,7 @@ it('agrees with a list of all records, through checkpoints, and merges equal nei
     details: fc.constantFrom(NO_DETAILS, { memberId: 'm', reason: 'größer', delayMs: 7, isSuspect: true }),
     restarts: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
       const model: string[] = Array(LOG.endOffset).fill(NEW);
       let shares = new PartitionShares();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeSwept } from '../../../../test/support/stored-commands.ts';
 import { encodeTieredList } from '../../../modules/tier/tiered-list.ts';
@@ -41,7 +41,7 @@ function tiered(...bounds: readonly number[]): TierState {
 }
 
 describe('TierState', () => {
-  it('keeps its invariants, is immutable and survives encoding, for any history', () => {
+  it('keeps its invariants, is immutable and survives encoding, for any history', async () => {
     const step = fc.record({
       kind: fc.constantFrom(
         'append',
@@ -59,7 +59,7 @@ describe('TierState', () => {
       size: fc.integer({ min: 0, max: 9 }),
       term: fc.constantFrom(TERM, TERM, TERM, 2),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         let state = TierState.NONE;
         const log = { startOffset: 0, endOffset: 0 };
@@ -169,7 +169,7 @@ describe('TierState', () => {
 });
 
 describe('tier commands', () => {
-  it('survive a round trip', () => {
+  it('survive a round trip', async () => {
     const timeMs = fc.integer({ min: -1, max: 2 ** 50 });
     const anyCommand: fc.Arbitrary<TierCommand> = fc.oneof(
       fc.record({ kind: fc.constant('tiered' as const), timeMs, extent: anyExtent }),
@@ -178,7 +178,7 @@ describe('tier commands', () => {
       fc.record({ kind: fc.constant('removed' as const), timeMs, nonces: fc.array(nonce, { maxLength: 5 }) }),
       fc.record({ kind: fc.constant('untiered' as const), timeMs }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anyCommand, (command) => {
         const bytes =
           command.kind === 'swept' ? encodeSwept(command.timeMs, command.throughIndex) : encodeTierCommand(command);

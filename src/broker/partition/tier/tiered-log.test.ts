@@ -25,7 +25,7 @@ async function readAll(fixture: PartitionFixture, bucket: FakeBucket, maxBytes =
   const { log } = fixture.stateMachine;
   const whole = new TieredLog(fixture.stateMachine, { ...ORDERS, cold: bucket });
   const batches: StoredBatch[] = [];
-  for (let offset = log.startOffset; offset < log.endOffset; ) {
+  for (let offset = log.startOffset; offset < log.endOffset;) {
     const result = whole.read(offset, maxBytes, true);
     const read = result instanceof Promise ? await fixture.time.settle(result) : result;
     batches.push(...splitBatches(read!.pieces));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
 import { openTestPartition } from '../../../../test/support/open-test-partition.ts';
@@ -82,7 +82,7 @@ class Replica extends PartitionFixture {
   async expectCommitted(maxBytes: number, to = this.stateMachine.lastStableOffset) {
     const from = this.stateMachine.log.startOffset;
     const found: number[] = [];
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       const { errorCode, records } = await this.read(offset, maxBytes);
       expect(errorCode).toBe(ErrorCode.NONE);
       found.push(...offsetsIn(records));
@@ -119,25 +119,20 @@ it('hides exactly the aborted records, through restarts, retention and compactio
   );
   const steps = fc.array(fc.tuple(kind, fc.nat(2)), { minLength: 80, maxLength: 160 });
   await fc.assert(
-    fc.asyncProperty(
-      steps,
-      fc.constantFrom(1, 2, 9),
-      fc.constantFrom(1, 500, 1e6),
-      async (all, blockSize, maxBytes) => {
-        const replica = await Replica.open();
-        replica.rules = { blockSize };
-        for (const [step, producerId] of all) {
-          if (step === 'write') replica.write(producerId);
-          else if (step === 'restart') await replica.restart();
-          else if (step === 'trim') replica.apply(moveLogStartCommand(replica.stateMachine.lastStableOffset >> 2));
-          else if (step === 'compact') await replica.compactAll();
-          else if (step === 'read') await replica.expectCommitted(maxBytes);
-          else replica.end(producerId, step === 'commit');
-        }
-        await replica.expectCommitted(maxBytes);
-        expect(replica.damages).toEqual([]);
-      },
-    ),
+    fc.property(steps, fc.constantFrom(1, 2, 9), fc.constantFrom(1, 500, 1e6), async (all, blockSize, maxBytes) => {
+      const replica = await Replica.open();
+      replica.rules = { blockSize };
+      for (const [step, producerId] of all) {
+        if (step === 'write') replica.write(producerId);
+        else if (step === 'restart') await replica.restart();
+        else if (step === 'trim') replica.apply(moveLogStartCommand(replica.stateMachine.lastStableOffset >> 2));
+        else if (step === 'compact') await replica.compactAll();
+        else if (step === 'read') await replica.expectCommitted(maxBytes);
+        else replica.end(producerId, step === 'commit');
+      }
+      await replica.expectCommitted(maxBytes);
+      expect(replica.damages).toEqual([]);
+    }),
     { seed: 1, numRuns: 30 },
   );
 });

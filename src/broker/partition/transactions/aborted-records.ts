@@ -36,7 +36,7 @@ export class AbortedRecords {
   covers(producerId: number, offset: number): boolean {
     const transactions = this.#byProducer.get(producerId) ?? [];
     let from = 0;
-    for (let to = transactions.length; from < to; ) {
+    for (let to = transactions.length; from < to;) {
       const middle = (from + to) >>> 1;
       if (transactions[middle]!.lastOffset < offset) from = middle + 1;
       else to = middle;

@@ -129,7 +129,7 @@ describe('a read_committed consumer', () => {
       }
       for (const [producerId, { number }] of opened) end(producerId, number, false);
       const found: number[] = [];
-      for (let next = 0; next < partition.highWatermark; ) {
+      for (let next = 0; next < partition.highWatermark;) {
         const pending = partition.read(next, 1 + random.below(1_500), true, 'committed');
         const { records } = pending instanceof Promise ? await fixture.time.settle(pending) : pending;
         const before = next;

@@ -59,7 +59,7 @@ class CommittedFilter {
   /** Returns false on reaching the last stable offset. */
   take(piece: Uint8Array): boolean {
     let keptFrom = 0;
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       if (storedBaseOffset(piece, at) >= this.#to) {
         this.#add(piece.subarray(keptFrom, at));
         return false;

@@ -63,7 +63,7 @@ export class PackedTransactions {
         if (byte < 0x80) return value;
       }
     };
-    for (let lastOffset = 0; at < bytes.length; ) {
+    for (let lastOffset = 0; at < bytes.length;) {
       const producerId = next();
       lastOffset += next();
       transactions.push({ producerId, firstOffset: lastOffset - next(), lastOffset });

@@ -37,8 +37,7 @@ export interface TransactionGrant {
 }
 
 export type FoundTransaction =
-  | TransactionGrant
-  | { readonly kind: 'refused'; readonly errorCode: ErrorCode; readonly message: string };
+  TransactionGrant | { readonly kind: 'refused'; readonly errorCode: ErrorCode; readonly message: string };
 
 interface Asker {
   readonly request: TransactionRequest;

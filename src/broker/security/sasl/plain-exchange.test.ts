@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { plainExchange } from './plain-exchange.ts';
 
@@ -25,8 +25,8 @@ describe('plainExchange()', () => {
     expect(exchange(Buffer.from(token))).toMatchObject({ kind: 'refused', cause: expect.stringContaining(cause) });
   });
 
-  test('rejects arbitrary input without throwing', () => {
-    fc.assert(
+  test('rejects arbitrary input without throwing', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (token) => {
         expect(exchange(token)).toMatchObject({ kind: 'refused' });
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   clientProof,
@@ -133,7 +133,7 @@ describe('scramExchange()', () => {
     const bytes = fc.uint8Array({ maxLength: 200 });
     const change = fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) });
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { minLength: 1, maxLength: 3 }), bytes, async (changes, random) => {
+      fc.property(fc.array(change, { minLength: 1, maxLength: 3 }), bytes, async (changes, random) => {
         const damaged = Buffer.from(FINAL);
         for (const { at, byte } of changes) damaged[at % damaged.length] = byte;
         if (damaged.equals(Buffer.from(FINAL))) return;

@@ -8,7 +8,6 @@ import { contentChecksum } from '../../../kafka-protocol/jobs-api.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { runAtIn } from '../../../kafka-protocol/run-at-header.ts';
 import { entryOf } from '../../../std/entry-of.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { requireOffsets } from '../../list-offsets.ts';
 import { nameOf, type TopicPartition } from '../../topic-partition.ts';
@@ -62,9 +61,10 @@ export class LaterJobs {
 
   async overtakenAmong(letters: readonly Letter[]): Promise<Set<Letter>> {
     const keyed = letters.filter((letter) => letter.key !== null || !hasCopy(letter));
-    for (const ofPartition of groupBy(keyed, ({ origin }) => nameOf(origin)).values()) await this.#scan(ofPartition);
+    for (const ofPartition of Map.groupBy(keyed, ({ origin }) => nameOf(origin)).values())
+      await this.#scan(ofPartition);
     const overtaken = new Set(keyed.filter((each) => (this.#historyOf(each)?.lastRun ?? -1) > each.origin.offset));
-    for (const [topic, own] of groupBy(keyed, ({ origin }) => origin.topic)) {
+    for (const [topic, own] of Map.groupBy(keyed, ({ origin }) => origin.topic)) {
       const jobs = own.flatMap((letter) => {
         const job = this.#keyed.get(nameOfJob(letter));
         return job === undefined || overtaken.has(letter) ? [] : { ...job, letter };

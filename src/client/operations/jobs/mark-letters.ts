@@ -3,7 +3,6 @@
 import { checksumOf } from '../../../kafka-protocol/dead-letter-headers.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type Handling, JOBS_MAX, type MarkOutcome, type NamedLetter } from '../../../kafka-protocol/jobs-api.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { sizeOf } from '../../outgoing-record.ts';
 import { RequestError } from '../../request-error.ts';
@@ -74,7 +73,7 @@ async function askAbout(
   step: Step,
 ): Promise<Map<Letter, MarkOutcome>> {
   const results = new Map<Letter, MarkOutcome>();
-  for (const ofPartition of groupBy(letters, ({ origin }) => nameOf(origin)).values()) {
+  for (const ofPartition of Map.groupBy(letters, ({ origin }) => nameOf(origin)).values()) {
     // A job has two open letters only after a restore. Its later one goes first, because that covers both.
     let rest = ofPartition.sort((some, other) => some.origin.offset - other.origin.offset || other.round - some.round);
     while (rest.length > 0) {

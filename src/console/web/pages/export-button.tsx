@@ -1,5 +1,4 @@
 import { useEffect, useState } from 'preact/hooks';
-import { groupBy } from '../../../std/group-by.ts';
 import { sizeText } from '../../../std/size-text.ts';
 import { counted } from '../../format.ts';
 import type { RecordRow } from '../../records/record-row.ts';
@@ -107,7 +106,7 @@ async function download(input: InputOf<'export'>, signal: AbortSignal, show: (te
 /** A list has every match between its first and last row of a partition. */
 function spansOf(rows: readonly RecordRow[]): Span[] {
   const sorted = rows.toSorted((a, b) => a.offset - b.offset);
-  return [...groupBy(sorted, ({ partition }) => partition)].map(([partition, some]) => ({
+  return [...Map.groupBy(sorted, ({ partition }) => partition)].map(([partition, some]) => ({
     partition,
     from: some[0]!.offset,
     to: some.at(-1)!.offset + 1,

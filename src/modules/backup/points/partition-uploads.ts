@@ -287,7 +287,7 @@ export class PartitionUploads {
     const { to, level, isSingle, untilMs, read } = range;
     let extents: Extent[] = [];
     let emptyFrom: number | undefined;
-    for (let at = range.from; at < to; ) {
+    for (let at = range.from; at < to;) {
       if (extents.length > 0 && environment.clock.monotonicMs() >= untilMs) break;
       const records = await readRecords(source, read, { from: at, to, sizeBytesMax: rules.objectBytes });
       if (records === undefined) {

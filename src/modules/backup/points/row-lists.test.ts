@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MapObjectStore } from '../../../../test/fakes/map-object-store.ts';
 import { expandPoint } from '../../../../test/support/expand-point.ts';
@@ -53,7 +53,7 @@ function backupWith(rules: typeof EXTENT_RULES, sizeBytes?: number) {
 
 it('a row refers to exactly the extents of its log, however the log grows and shrinks', async () => {
   const steps = fc.array(fc.tuple(fc.nat(30), fc.nat(12)), { maxLength: 12 });
-  const property = fc.asyncProperty(steps, async (rounds) => {
+  const property = fc.property(steps, async (rounds) => {
     const { round, contentOf } = backupWith(SMALL_RULES);
     for (const [added, deleted] of rounds) {
       const point = await round(added, deleted);

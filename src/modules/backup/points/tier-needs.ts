@@ -22,7 +22,6 @@
 
 import { entryOf } from '../../../std/entry-of.ts';
 import { rangeAt } from '../../../std/extent-bounds.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { PromiseCache } from '../../../std/promise-cache.ts';
 import { eraOf } from '../../../std/term-era.ts';
@@ -102,7 +101,7 @@ export class TierNeeds {
       if (point !== undefined) points.push(point);
     }
     const held = new Set(points.flatMap(({ objects }) => [...objects.keys()]));
-    const heldRows = groupBy(
+    const heldRows = Map.groupBy(
       points.flatMap(({ rows }) => rows),
       nameOf,
     );

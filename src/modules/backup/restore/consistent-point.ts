@@ -17,7 +17,7 @@ export async function consistentPointBefore({ folder, point }: FoundPoint, wante
   if (!isPartial(point, wanted)) return undefined;
   const earlier = (await folder.pointNumbers()).filter((each) => each > 0 && each < point.number).reverse();
   let found: Point | undefined;
-  for (let from = 0, to = earlier.length; from < to; ) {
+  for (let from = 0, to = earlier.length; from < to;) {
     const at = Math.min(2 * from, (from + to) >> 1);
     const other = await folder.readPoint(earlier[at]!).catch(ignoreDamage);
     if (other === undefined || isPartial(other, wanted)) from = at + 1;

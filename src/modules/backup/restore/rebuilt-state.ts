@@ -11,7 +11,6 @@ import { decodePartitionState, encodePartitionState } from '../../../broker/part
 import { NO_PARTITION } from '../../../broker/partition/restored-partition.ts';
 import { type Outcome, TransactionScan } from '../../../broker/partition/transactions/transaction-scan.ts';
 import { iterateBatches } from '../../../kafka-protocol/record-batch.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import type { BackupFolder } from '../../bucket/backup-folder.ts';
 import { entriesIn } from '../../bucket/listed-extents.ts';
 import type { PointRow } from '../../bucket/point.ts';
@@ -63,7 +62,7 @@ export function rebuiltState(
 export function unknownOutcomes({ row, transactions }: ScannedLog): UnknownOutcome[] {
   const undecided = transactions.undecided().filter(({ lastOffset }) => lastOffset >= row.logStartOffset);
   undecided.sort((some, other) => some.firstOffset - other.firstOffset);
-  return [...groupBy(undecided, ({ assumed }) => assumed)].flatMap(([restoredAs, runs]) => {
+  return [...Map.groupBy(undecided, ({ assumed }) => assumed)].flatMap(([restoredAs, runs]) => {
     const end = runs.reduce((last, { lastOffset }) => Math.max(last, lastOffset), 0);
     return runs.slice(0, RANGES_MAX).map(({ firstOffset, lastOffset }, at) => ({
       from: firstOffset,

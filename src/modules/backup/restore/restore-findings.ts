@@ -4,11 +4,10 @@ import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import type { MetadataImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import { aboutPartitions } from '../../../broker/findings/named.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
-import { groupBy } from '../../../std/group-by.ts';
 
 /** Yields one finding for each restore that has stalled replicas on this broker. */
 export function* restoreFindings({ image, brokerId }: Cluster, all: readonly StalledReplica[]): Generator<Finding> {
-  for (const [command, stalled] of groupBy(all, ({ topicId }) => skipCommand(image, topicId))) {
+  for (const [command, stalled] of Map.groupBy(all, ({ topicId }) => skipCommand(image, topicId))) {
     if (command === undefined) continue;
     yield {
       code: 'restore-damaged',

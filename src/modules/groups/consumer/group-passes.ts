@@ -82,7 +82,7 @@ export class GroupPasses {
     this.#isBusy = true;
     const begun: { step: Step<unknown>; finish: () => unknown }[] = [];
     // A step can submit another, which then joins this pass.
-    for (let step = this.#waiting[0]; step !== undefined && begun.length < PASS_STEPS_MAX; ) {
+    for (let step = this.#waiting[0]; step !== undefined && begun.length < PASS_STEPS_MAX;) {
       begun.push({ step, finish: step.begin() });
       step = this.#waiting[begun.length];
     }

@@ -6,7 +6,6 @@ import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import type { GroupId } from '../../../std/brands.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
-import { groupBy } from '../../../std/group-by.ts';
 
 export interface Lookup {
   /** The Raft group of the partition. */
@@ -80,7 +79,7 @@ export async function askLeaders(
   lookups: Iterable<Lookup>,
 ): Promise<Map<Lookup, NextRecord>> {
   const found = new Map<Lookup, NextRecord>();
-  const byLeader = groupBy(lookups, ({ log }) => routes.leaderOf(log)?.leader);
+  const byLeader = Map.groupBy(lookups, ({ log }) => routes.leaderOf(log)?.leader);
   const calls = Array.from(byLeader, async ([leader, own]) => {
     if (leader === undefined || NEXT_RECORDS.isUnknownTo(raft, leader)) return;
     const results = await NEXT_RECORDS.call(routes, leader, own, TIMEOUT_MS).catch(() => []);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { assignSimple } from './assign-simple.ts';
 
@@ -25,8 +25,8 @@ function assign(subscriptions: readonly string[][], partitionCounts: readonly nu
   );
 }
 
-it('gives every subscribed partition a member, and every member a partition of its topics', () => {
-  fc.assert(
+it('gives every subscribed partition a member, and every member a partition of its topics', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.subarray(NAMES, { minLength: 1 })), counts, (subscriptions, partitionCounts) => {
       const assignment = assign(subscriptions, partitionCounts);
       const subscribed = partitionCounts.filter((_, at) => subscriptions.flat().includes(NAMES[at]!));
@@ -38,9 +38,9 @@ it('gives every subscribed partition a member, and every member a partition of i
   );
 });
 
-it('is even, and moves partitions only to a new member', () => {
+it('is even, and moves partitions only to a new member', async () => {
   const spread = (sizes: number[]) => Math.max(...sizes) - Math.min(...sizes);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), counts, (size, partitionCounts) => {
       const [before, after] = [size, size + 1].map((length) => assign(Array(length).fill(NAMES), partitionCounts));
       const all = after!.flat();

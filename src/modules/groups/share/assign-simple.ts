@@ -2,7 +2,6 @@
  * Gives every partition a member and every member a partition, evenly among the members that share their topics. The
  * result follows from the durable state alone, so it needs no storage, and a new coordinator arrives at the same one.
  */
-import { groupBy } from '../../../std/group-by.ts';
 import type { ShareGroupState } from './share-group-state.ts';
 
 export interface AssignedTopic {
@@ -16,14 +15,14 @@ export function assignSimple({ members, topics }: Omit<ShareGroupState, 'epoch'>
   const subscriptions = members.map((member) => new Set(member.subscribedTopicNames));
   const subscribersOf = (name: string): number[] => subscriptions.flatMap((names, at) => (names.has(name) ? at : []));
   const assignment = members.map((): AssignedTopic[] => []);
-  for (const pool of groupBy(topics, ({ name }) => subscribersOf(name).join()).values()) {
+  for (const pool of Map.groupBy(topics, ({ name }) => subscribersOf(name).join()).values()) {
     const subscribers = subscribersOf(pool[0]!.name);
     const partitions = pool.flatMap((topic) =>
       Array.from({ length: topic.partitionCount }, (_, index) => ({ topic, index })),
     );
     const shares = divide(partitions, subscribers.length);
     for (const [at, position] of subscribers.entries()) {
-      for (const [{ topicId, name }, own] of groupBy(shares[at % shares.length]!, ({ topic }) => topic)) {
+      for (const [{ topicId, name }, own] of Map.groupBy(shares[at % shares.length]!, ({ topic }) => topic)) {
         assignment[position]!.push({
           topicId,
           topicName: name,

@@ -6,7 +6,6 @@ import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import type { TopicImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../../std/brands.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import {
   SHARE_CALL_TIMEOUT_MS,
   SHARE_OFFSETS,
@@ -112,7 +111,7 @@ export class ShareOffsets {
       if (placement === undefined) results.set(target, { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
       return placement && routes.leaderOf(placement.groupId)?.leader;
     };
-    const calls = Array.from(groupBy(request.targets, leaderOf), async ([leader, targets]) => {
+    const calls = Array.from(Map.groupBy(request.targets, leaderOf), async ([leader, targets]) => {
       if (leader === undefined) return;
       const own = await SHARE_OFFSETS.call(routes, leader, { ...request, targets }, SHARE_CALL_TIMEOUT_MS).catch(
         () => [],

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import {
@@ -30,7 +30,7 @@ function apply(state: GroupState, command: GroupCommand): ErrorCode {
   return state.apply(decodeGroupCommand(encodeGroupCommand(command)), { index: 1, producerId: undefined }).errorCode;
 }
 
-test('a ledger survives a checkpoint, which has its earlier bytes again once the ledger is deleted', () => {
+test('a ledger survives a checkpoint, which has its earlier bytes again once the ledger is deleted', async () => {
   const property = fc.property(ledgers, (ledger) => {
     const state = new GroupState();
     apply(state, JOIN);
@@ -42,7 +42,7 @@ test('a ledger survives a checkpoint, which has its earlier bytes again once the
     apply(restored, { kind: 'storeLedger', groupId: 'g', ledger: null });
     expect([before[0], encodeGroupSnapshot(restored.snapshot())]).toEqual([3, before]);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a ledger is deleted with its group, and does not create one', () => {

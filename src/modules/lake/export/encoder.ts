@@ -32,8 +32,7 @@ export interface RowFormat extends SchemaSettings, Pick<TableSettings, 'mode' | 
 
 /** A registered schema, or why it cannot be used. */
 export type RecordSchema =
-  | { readonly id: number | undefined; readonly source: SchemaSource }
-  | { readonly problem: string };
+  { readonly id: number | undefined; readonly source: SchemaSource } | { readonly problem: string };
 
 export interface SubjectVersion {
   readonly version: number;

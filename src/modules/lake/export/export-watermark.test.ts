@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeWatermark, encodeWatermark } from './export-watermark.ts';
 
 const offset = fc.maxSafeNat();
 
-test('a watermark survives encoding and decoding', () => {
+test('a watermark survives encoding and decoding', async () => {
   const ranges = fc.array(fc.record({ partition: fc.nat(999), from: offset, to: offset }), { maxLength: 5 });
   const watermark = fc.record({
     clusterId: fc.constant('UuUNrpDl-UKVstAEmLusNQ'),
@@ -18,7 +18,7 @@ test('a watermark survives encoding and decoding', () => {
     earlier: ranges,
     earlierRejects: ranges,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(watermark, (drawn) => {
       const next = new Map(Object.entries(drawn.next).map(([partition, value]) => [Number(partition), value]));
       const first = new Map(Object.entries(drawn.first).map(([partition, value]) => [Number(partition), value]));

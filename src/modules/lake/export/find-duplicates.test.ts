@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { JsonTable } from '../../../../test/support/json-table.ts';
 import { findDuplicates } from './find-duplicates.ts';
@@ -16,7 +16,7 @@ async function* filesOf(rows: readonly Record<string, unknown>[]): AsyncGenerato
 it('counts the same duplicates in any number of passes, without deleted rows', async () => {
   const row = fc.record({ id: fc.option(fc.nat(40)), isDeleted: fc.boolean() });
   await fc.assert(
-    fc.asyncProperty(fc.array(row, { size: 'medium' }), fc.constantFrom(7, 1_000), async (rows, valuesPerPass) => {
+    fc.property(fc.array(row, { size: 'medium' }), fc.constantFrom(7, 1_000), async (rows, valuesPerPass) => {
       const ids = rows.filter(({ isDeleted }) => !isDeleted).map(({ id }) => id);
       const present = ids.filter((id) => id !== null);
       expect(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { OffsetCounts } from './offset-counts.ts';
@@ -13,8 +13,8 @@ const range = fc
 const offsetsIn = (ranges: readonly OffsetRange[]) =>
   ranges.flatMap(({ from, to }) => upTo(to - from).map((index) => from + index));
 
-it('OffsetCounts compares found with expected offsets, in any order and with duplicates', () => {
-  fc.assert(
+it('OffsetCounts compares found with expected offsets, in any order and with duplicates', async () => {
+  await fc.assert(
     fc.property(fc.array(offset, { maxLength: 60 }), fc.array(range, { maxLength: 4 }), (found, expected) => {
       const counts = new OffsetCounts();
       for (const each of found) counts.add(each);

@@ -125,7 +125,7 @@ class OffsetSet {
   }
 
   *#parts(from: number, to: number) {
-    for (let first = from; first < to; ) {
+    for (let first = from; first < to;) {
       const number = Math.floor(first / PAGE_OFFSETS);
       const base = number * PAGE_OFFSETS;
       const last = Math.min(to, base + PAGE_OFFSETS);

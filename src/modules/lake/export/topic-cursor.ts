@@ -156,7 +156,7 @@ function passed(batches: Uint8Array, from: number): { next: NextOffset; withoutR
   let next: NextOffset | undefined;
   let withoutRows = 0;
   let hasGaps = false;
-  for (let at = 0; at < batches.length; ) {
+  for (let at = 0; at < batches.length;) {
     const batch = RecordBatch.at(batches, at);
     assert(batch !== undefined, 'A read must return whole batches');
     const expected = next?.offset ?? from;

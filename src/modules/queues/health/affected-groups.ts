@@ -1,7 +1,6 @@
 import type { Finding } from '../../../admin-api/finding.ts';
 import { aboutPartitions } from '../../../broker/findings/named.ts';
 import { shortened } from '../../../broker/security/shortened.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import type { SharePartition } from '../share-partition.ts';
 
 const GROUPS_MAX = 10;
@@ -13,7 +12,7 @@ interface AffectedGroup {
 }
 
 export function byGroup(shares: readonly SharePartition[]): AffectedGroup[] {
-  return [...groupBy(shares, ({ host }) => host.groupId)].slice(0, GROUPS_MAX).map(([group, own]) => ({
+  return [...Map.groupBy(shares, ({ host }) => host.groupId)].slice(0, GROUPS_MAX).map(([group, own]) => ({
     first: own[0]!,
     about: (predicate) => ({
       ...aboutPartitions(`Share group ${shortened(group)} ${predicate}`, own.map(partitionName).sort()),

@@ -4,7 +4,6 @@ import { LimitMeter } from '../../../broker/limits/limit-meter.ts';
 import type { BrokerCore } from '../../../broker/module.ts';
 import { RetentionHold } from '../../../broker/partition/retention-hold.ts';
 import type { JobKeeper } from '../../../broker/partition/shares/job-retention.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import { KEPT_JOBS } from './hold-limits.ts';
 import { OpenLetters } from './open-letters.ts';
 
@@ -28,7 +27,7 @@ export function jobKeeper(core: BrokerCore): JobKeeper & { readonly limit: Limit
 
 function heaviestTopic({ held }: RetentionHold): Holder | undefined {
   const topics = Array.from(
-    groupBy([...held], ([{ topic }]) => topic),
+    Map.groupBy([...held], ([{ topic }]) => topic),
     ([topic, own]) => ({ name: `topic ${topic}`, amount: own.reduce((sum, [, bytes]) => sum + bytes, 0) }),
   );
   return topics.sort((some, other) => other.amount - some.amount)[0];

@@ -8,7 +8,6 @@ import { recordAt } from '../../../kafka-protocol/records.ts';
 import type { BrokerId } from '../../../std/brands.ts';
 import { entryOf } from '../../../std/entry-of.ts';
 import { LEVEL } from '../../../std/feature-level.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { SHARE_CALL_TIMEOUT_MS } from '../../groups/share/share-calls.ts';
 import { type LetterSource, LOST_LETTERS, NEEDED_LETTERS } from './letter-calls.ts';
@@ -37,7 +36,7 @@ export class OpenLetters {
   async first(log: PartitionLog, range: OffsetRange): Promise<number> {
     let { from } = range;
     for await (const { letters, to } of this.#read(log, range)) {
-      const sources = await Promise.all([...groupBy(letters, sourceName).values()].map((own) => this.#openOf(own)));
+      const sources = await Promise.all([...Map.groupBy(letters, sourceName).values()].map((own) => this.#openOf(own)));
       const offsets = sources.flatMap((open) => open.letters[0]?.at ?? []);
       if (offsets.length > 0) return Math.min(...offsets);
       from = to;
@@ -49,7 +48,7 @@ export class OpenLetters {
   async prepareLoss(log: PartitionLog, range: OffsetRange): Promise<() => void> {
     const losses = new Map<string, { readonly origin: LetterOrigin; count: number; isSilent: boolean }>();
     for await (const { letters } of this.#read(log, range)) {
-      for (const [name, own] of groupBy(letters, sourceName)) {
+      for (const [name, own] of Map.groupBy(letters, sourceName)) {
         const loss = entryOf(losses, name, () => ({ origin: own[0]!, count: 0, isSilent: false }));
         const open = loss.isSilent ? undefined : await this.#openOf(own);
         // A failover can write a letter twice.
@@ -65,7 +64,7 @@ export class OpenLetters {
   /** It ends at a record that cannot be read. Below feature level 18, no group keeps its letters. */
   async *#read(log: PartitionLog, range: OffsetRange): AsyncGenerator<{ letters: Letter[]; to: number }> {
     if (this.#cluster.image.featureLevel < LEVEL.keptJobs) return yield { letters: [], to: range.to };
-    for (let { from } = range; from < range.to && log.isReady; ) {
+    for (let { from } = range; from < range.to && log.isReady;) {
       const letters: Letter[] = [];
       const scanned = await scanRecords(log, { from, to: range.to }, READ, (at, cursor, batch) => {
         const record = cursor && recordAt(batch, cursor);

@@ -97,7 +97,7 @@ export class JobReader {
   }
 
   async #scanAll({ from, to }: OffsetRange, visit: RecordVisitor): Promise<void> {
-    for (let next = from; next < to; ) {
+    for (let next = from; next < to;) {
       const maxBytes = Math.min((to - next) * READ_BYTES.perOffset, READ_BYTES.max);
       next = (await this.#scan({ from: next, to }, maxBytes, visit)).to;
     }

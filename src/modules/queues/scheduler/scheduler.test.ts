@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
 import { spanOf } from '../../../broker/partition/shares/offset-ranges.ts';
@@ -247,7 +247,7 @@ const ACTIONS: ((queue: Queue, n: number) => unknown)[] = [
 test('no job is early, lost or repeated, and those of a key run in order, through failovers and clock jumps', async () => {
   const options = fc.record({ seed: fc.nat(), isOrdered: fc.boolean(), waitingMax: fc.constantFrom(20, 200_000) });
   const steps = fc.array(fc.tuple(fc.nat(ACTIONS.length - 1), fc.nat(15)), { maxLength: 120, size: 'max' });
-  const property = fc.asyncProperty(options, steps, async (options, steps) => {
+  const property = fc.property(options, steps, async (options, steps) => {
     const queue = new Queue(options);
     for (const [action, n] of steps) await ACTIONS[action]!(queue, n);
     Object.assign(queue, { isReadable: true, isBucketDown: false });

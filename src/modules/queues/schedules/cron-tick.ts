@@ -54,7 +54,7 @@ function fixedTick(search: Search, zone: TimeZone, fromMs: number): number {
 
 /** A time with a wildcard or a step runs whenever the clocks show it. */
 function wildcardTick(search: Search, zone: TimeZone, firstMs: number): number {
-  for (let fromMs = firstMs; ; ) {
+  for (let fromMs = firstMs; ;) {
     const offsetMs = zone.offsetAt(fromMs);
     const tickMs = (search(fromMs + offsetMs) ?? Number.POSITIVE_INFINITY) - offsetMs;
     const untilMs = Math.min(tickMs, fromMs + DAY_MS);

@@ -45,7 +45,7 @@ export class Call {
 
   page<Item>(items: readonly Item[]): Item[] {
     const [offset, limit] = ['offset', 'limit'].map((name) => Number.parseInt(this.query.get(name) ?? '', 10));
-    const from = offset! > 0 ? offset! : 0;
+    const from = Math.max(offset! || 0, 0);
     return items.slice(from, limit! >= 0 ? from + limit! : undefined);
   }
 

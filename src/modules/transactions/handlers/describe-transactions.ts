@@ -11,7 +11,6 @@ import {
   type DescribeTransactionsResponse,
   describeTransactionsApi,
 } from '../../../kafka-protocol/messages/describe-transactions.ts';
-import { groupBy } from '../../../std/group-by.ts';
 import { mapInBatches } from '../../../std/map-in-batches.ts';
 import type { TransactionPartition } from '../transaction-command.ts';
 import type { TransactionCoordinator } from '../transaction-coordinator.ts';
@@ -75,7 +74,7 @@ function failed(transactionalId: string, errorCode: ErrorCode): Described {
 }
 
 function byTopic(places: readonly TransactionPartition[], image: MetadataImage) {
-  return [...groupBy(places, ({ topicId }) => topicId)].flatMap(([topicId, own]) => {
+  return [...Map.groupBy(places, ({ topicId }) => topicId)].flatMap(([topicId, own]) => {
     const topic = image.topicById(topicId)?.name;
     return topic === undefined ? [] : { topic, partitions: own.map(({ partition }) => partition) };
   });

@@ -114,7 +114,7 @@ export class AppendStream {
   }
 
   acknowledged(matchIndex: LogIndex): void {
-    for (let first = this.#inFlight.peek(); first !== undefined && first.lastIndex <= matchIndex; ) {
+    for (let first = this.#inFlight.peek(); first !== undefined && first.lastIndex <= matchIndex;) {
       this.inFlightBytes -= first.bytes;
       this.#inFlight.shift();
       first = this.#inFlight.peek();

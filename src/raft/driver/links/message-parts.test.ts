@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { cutMessage, isPart, PartialMessage, sizeOf } from './message-parts.ts';
 import { startPeerMessage } from './peer-codec.ts';
@@ -15,8 +15,8 @@ function messageOf(content: readonly Uint8Array[]): readonly Uint8Array[] {
 }
 
 describe('cutMessage()', () => {
-  it('splits a message into parts that reassemble, even with whole messages in between', () => {
-    fc.assert(
+  it('splits a message into parts that reassemble, even with whole messages in between', async () => {
+    await fc.assert(
       fc.property(pieces, (content) => {
         const message = messageOf(content);
         const whole = joined(message);
@@ -57,8 +57,8 @@ describe('PartialMessage', () => {
     expect(() => repeated.take(parts[0]!, 2_000)).toThrow(WireError);
   });
 
-  it('throws a WireError for a malformed part', () => {
-    fc.assert(
+  it('throws a WireError for a malformed part', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (rest) => {
         try {
           new PartialMessage().take(Uint8Array.of(2, ...rest), 2_000);

@@ -34,7 +34,7 @@ export function cutMessage(message: readonly Uint8Array[], partBytes: number): (
   const parts: (readonly Uint8Array[])[] = [];
   let piece = 0;
   let from = 0;
-  for (let offset = 0; offset < totalBytes; ) {
+  for (let offset = 0; offset < totalBytes;) {
     const header = new WireWriter(32).byte(PART_VERSION).number(offset).number(totalBytes);
     const part = header.finish();
     const end = Math.min(offset + partBytes, totalBytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LogIndex, Term } from '../../../std/brands.ts';
 import { crc32c } from '../../../std/crc32c.ts';
@@ -139,16 +139,16 @@ function joined(each: PeerItem): unknown {
 }
 
 describe('peer messages', () => {
-  it('read back as they were written', () => {
-    fc.assert(
+  it('read back as they were written', async () => {
+    await fc.assert(
       fc.property(fc.array(item, { maxLength: 5 }), (items) => {
         expect(decodePeerMessage(encode(items)).map(joined)).toEqual(items.map(joined));
       }),
     );
   });
 
-  it('are rejected with a WireError when truncated', () => {
-    fc.assert(
+  it('are rejected with a WireError when truncated', async () => {
+    await fc.assert(
       fc.property(item, fc.nat(), (each, at) => {
         const whole = encode([each]);
         const cut = whole.subarray(0, 1 + (at % (whole.length - 1)));
@@ -158,8 +158,8 @@ describe('peer messages', () => {
     );
   });
 
-  it('made of random bytes are either decoded or rejected with a WireError', () => {
-    fc.assert(
+  it('made of random bytes are either decoded or rejected with a WireError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (noise) => {
         try {
           decodePeerMessage(Uint8Array.of(1, ...noise));
@@ -171,8 +171,8 @@ describe('peer messages', () => {
     );
   });
 
-  it('are refused unless they have the checksum that they were sent with', () => {
-    fc.assert(
+  it('are refused unless they have the checksum that they were sent with', async () => {
+    await fc.assert(
       fc.property(fc.array(item, { minLength: 1, maxLength: 5 }), fc.nat(), fc.nat(7), (items, place, bit) => {
         const whole = encode(items);
         const checksum = crc32c(whole);
@@ -189,9 +189,9 @@ describe('peer messages', () => {
     expect(() => decodePeerMessage(Uint8Array.of(2))).toThrow(/version/);
   });
 
-  it('knows the checksum of a message from those of its contents, without reading them', () => {
+  it('knows the checksum of a message from those of its contents, without reading them', async () => {
     const content = fc.array(fc.oneof(bytes, fc.uint8Array({ minLength: 8_000, maxLength: 9_000 })), { maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(content, fc.boolean()), { maxLength: 4 }), (contents) => {
         const writer = new WireWriter();
         for (const [pieces, known] of contents) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SendWindow, WINDOW_BYTES_MIN } from './send-window.ts';
 
@@ -30,9 +30,9 @@ function linkWith(roundTripMs: number) {
   };
 }
 
-test('keeps a link busy and its queue short, also after its rate has changed', () => {
+test('keeps a link busy and its queue short, also after its rate has changed', async () => {
   const bytesPerMs = fc.integer({ min: 500, max: 10_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(200), bytesPerMs, bytesPerMs, (roundTripMs, first, second) => {
       const run = linkWith(roundTripMs);
       run(first, 5_000);

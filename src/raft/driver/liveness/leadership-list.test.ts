@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BrokerId, GroupId, ReplicaId, Term } from '../../../std/brands.ts';
 import type { Announcement } from '../links/peer-codec.ts';
@@ -18,13 +18,13 @@ function lead(list: LeadershipList, groupId: number, term: number): void {
 }
 
 describe('LeadershipList', () => {
-  it('replicates the list to a peer through a full copy and later changes, even while it is trimmed', () => {
+  it('replicates the list to a peer through a full copy and later changes, even while it is trimmed', async () => {
     const action = fc.oneof(
       fc.record({ kind: fc.constant('lead' as const), groupId: fc.nat(5) }),
       fc.record({ kind: fc.constant('withdraw' as const), groupId: fc.nat(5) }),
       fc.record({ kind: fc.constantFrom('send' as const, 'trim' as const), groupId: fc.constant(0) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
         const list = new LeadershipList();
         const led = new Map<number, number>();

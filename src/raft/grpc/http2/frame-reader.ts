@@ -42,7 +42,7 @@ export class FrameReader {
 
   /** Throws an {@link Http2Error}; then nothing more may be read. */
   read(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const wanted = this.#dataBytes > 0 ? this.#dataBytes : this.#whole.length - this.#wholeBytes;
       const next = bytes.subarray(at, at + wanted);
       at += next.length;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   encodeFrame,
@@ -98,8 +98,8 @@ const chunkLengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integ
 });
 
 describe('GrpcCall', () => {
-  it('carries all messages both ways, in order and once, however the bytes are cut', () => {
-    fc.assert(
+  it('carries all messages both ways, in order and once, however the bytes are cut', async () => {
+    await fc.assert(
       fc.property(
         fc.array(lengths, { maxLength: 8 }),
         fc.integer({ min: 1, max: 5 }),
@@ -435,9 +435,9 @@ describe('GrpcCall', () => {
     });
   });
 
-  it('never throws on random frames, as client or server', () => {
+  it('never throws on random frames, as client or server', async () => {
     const frames = fc.tuple(fc.nat(10), fc.nat(255), fc.constantFrom(0, 1, 3), fc.uint8Array({ maxLength: 40 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(frames, { maxLength: 10 }), fc.uint8Array({ maxLength: 40 }), (sent, rest) => {
         const { client, server } = connected();
         exchange(client, server);

@@ -1,6 +1,6 @@
 import { connect, type OutgoingHttpHeaders } from 'node:http2';
 import { Duplex } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeSettings, FRAME, PREFACE } from './frame.ts';
 import { FrameReader } from './frame-reader.ts';
@@ -44,7 +44,7 @@ describe('header fields', () => {
   it('are read as Node writes them, compressed and with references to earlier blocks', async () => {
     const requests = fc.array(fc.dictionary(name, value, { maxKeys: 8 }), { minLength: 1, maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(requests, fc.boolean(), async (dictionaries, repeated) => {
+      fc.property(requests, fc.boolean(), async (dictionaries, repeated) => {
         const all = repeated ? [...dictionaries, ...dictionaries] : dictionaries;
         const decoder = new HpackDecoder();
         for (const [index, block] of (await blocksOf(all)).entries()) {
@@ -69,20 +69,20 @@ describe('header fields', () => {
     }
   });
 
-  it('are written so that they can be read', () => {
+  it('are written so that they can be read', async () => {
     const text = fc.string({
       unit: fc.integer({ min: 32, max: 126 }).map((code) => String.fromCharCode(code)),
       maxLength: 400,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.tuple(name, text), { selector: ([key]) => key }), (fields) => {
         expect([...new HpackDecoder().decode(encodeHeaderFields(fields))]).toEqual(fields);
       }),
     );
   });
 
-  it('are rejected with an Http2Error when malformed or too large', () => {
-    fc.assert(
+  it('are rejected with an Http2Error when malformed or too large', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (block) => {
         try {
           new HpackDecoder().decode(block);

@@ -34,7 +34,7 @@ export class MessageReader {
 
   /** Throws a {@link MessageError}; then nothing more may be read. */
   read(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const next = bytes.subarray(at, at + this.#target.length - this.#filled);
       this.#target.set(next, this.#filled);
       at += next.length;

@@ -73,7 +73,7 @@ export interface WorkerOptions extends ClientOptions {
  * `disconnected`: no leader of the topic has served the worker for five seconds, and it keeps trying. `failed`: it cannot
  * decompress the jobs, and takes no more.
  */
-export type WorkerState = 'running' | 'paused' | 'disconnected' | 'failed' | 'stopping' | 'stopped';
+export type WorkerState = 'running' | 'paused' | 'disconnected' | 'stopping' | 'stopped';
 
 export interface StopOptions {
   /** Jobs that still run after this time get their `signal`, and are handed back. Default: no limit. */

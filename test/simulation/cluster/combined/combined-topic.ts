@@ -128,7 +128,7 @@ export class CombinedTopic implements Workload {
   async #switchFeatures(client: VirtualClient): Promise<void> {
     const { tempo } = client.options;
     await this.features.begin();
-    for (let leftMs = 0; this.#isActive; ) {
+    for (let leftMs = 0; this.#isActive;) {
       if (leftMs <= 0) leftMs = 1 + this.#random.below(2 * this.#plan.switchEveryMs);
       const napMs = Math.min(NAP_MS, leftMs * tempo.scale);
       leftMs -= Math.ceil(napMs / tempo.scale);

@@ -39,7 +39,7 @@ export async function readCommitted(client: VirtualClient, topic: string, partit
   let start = await offsetAt(EARLIEST);
   let position = start;
   const records: LogRecord[] = [];
-  for (let end = await offsetAt(LATEST); position < end; ) {
+  for (let end = await offsetAt(LATEST); position < end;) {
     const topics = [{ topic, partitions: [{ partition, fetchOffset: position, partitionMaxBytes: FETCH_BYTES }] }];
     const body = {
       maxWaitMs: 200,

@@ -7,7 +7,6 @@ import type { Connection } from '../../../../src/client/connection.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
 import { iterateBatches, type RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
-import { groupBy } from '../../../../src/std/group-by.ts';
 import { nameOfCode } from '../../../chaos/clients/outcome.ts';
 import {
   ClientSession,
@@ -85,7 +84,7 @@ export class SessionConsumer {
     const ports = new Map<Cursor, number | undefined>();
     for (const cursor of cursors) ports.set(cursor, await this.#route(cursor));
     const fetches = Array.from(
-      groupBy(cursors, (cursor) => ports.get(cursor)),
+      Map.groupBy(cursors, (cursor) => ports.get(cursor)),
       ([port, own]) => port !== undefined && this.#fetch(port, own, { maxWaitMs, maxBytes }),
     );
     if ((await Promise.all(fetches)).includes(false)) await this.#client.rest(RETRY_MS);

@@ -143,7 +143,7 @@ export class Application {
     const { time, random } = this.view.process.options;
     const slowdown = 1 + ((this.resolvedSends + this.failedSends) / (BRISK_SENDS * plan.concurrency)) ** 2;
     const [beganMs, pauseMs] = [time.now, 2 * random.next() * paceMs * factor * slowdown];
-    for (let leftMs = Number.POSITIVE_INFINITY; leftMs > NAP_MS && this.#isActive; ) {
+    for (let leftMs = Number.POSITIVE_INFINITY; leftMs > NAP_MS && this.#isActive;) {
       leftMs = Math.max(0, beganMs + pauseMs * tempo.scale - time.now);
       await new Promise<void>((resolve) => time.after(Math.min(leftMs, NAP_MS), () => resolve()));
     }

@@ -90,7 +90,7 @@ export async function unknownHome(seed: number): Promise<void> {
 async function expectDelivery(cluster: StoryCluster, consumer: ModelConsumer, forMs: number, delayMsMax: number) {
   const { time } = cluster;
   let unread: { readonly isRead: () => boolean; readonly atMs: number }[] = [];
-  for (const endMs = time.now + forMs; time.now < endMs; ) {
+  for (const endMs = time.now + forMs; time.now < endMs;) {
     await cluster.step(cluster.client.sleep(CHECK_MS));
     unread = [...unread, { isRead: consumer.markEnds(), atMs: time.now }].filter(({ isRead }) => !isRead());
     if (unread.some(({ atMs }) => time.now - atMs > delayMsMax)) {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { JsonTable } from '../../../../../test/support/json-table.ts';
 import { COLUMNS } from '../../../../broker/config/table-configs.ts';
@@ -51,10 +51,10 @@ it.each([
   expect(declare(`v ${type}`).cells(`{"v":${value}}`)).toEqual({ ...cells, _kafka_rest: `{"v":${value}}` });
 });
 
-it('scales numbers as exact arithmetic does', () => {
+it('scales numbers as exact arithmetic does', async () => {
   const digits = fc.stringMatching(/^[0459]{1,20}$/, { size: 'max' });
   const numbers = fc.tuple(fc.boolean(), digits, digits, fc.integer({ min: -25, max: 9 }));
-  fc.assert(
+  await fc.assert(
     fc.property(
       numbers,
       fc.nat(18),

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TableError } from '../../../../iceberg/table-error.ts';
 import type { Field, TableSchema } from '../../../../iceberg/table-schema.ts';
@@ -59,7 +59,7 @@ describe('raw tables', () => {
     const batch = fc.record({ count: fc.integer({ min: 1, max: 20 }), codec: fc.constantFrom({}, gzip, zstd) });
     const log = fc.array(batch, { minLength: 1, maxLength: 8 });
     await fc.assert(
-      fc.asyncProperty(log, fc.nat(), fc.nat(), fc.array(fc.nat(), { maxLength: 4 }), async (batches, a, b, cuts) => {
+      fc.property(log, fc.nat(), fc.nat(), fc.array(fc.nat(), { maxLength: 4 }), async (batches, a, b, cuts) => {
         let end = 100;
         const bytes = Buffer.concat(
           batches.map(({ count, codec }) => {

@@ -1,11 +1,11 @@
 /** Valid JSON is a row, and no value changes without a trace. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isRowOf } from '../../../../../test/support/json-row.ts';
 import { JsonTable } from '../../../../../test/support/json-table.ts';
 import { COLUMNS_MAX } from './inferred-columns.ts';
 
-it('keeps every value through commits of changing shapes', () => {
+it('keeps every value through commits of changing shapes', async () => {
   const name = fc.constantFrom(
     'a',
     'A',
@@ -31,7 +31,7 @@ it('keeps every value through commits of changing shapes', () => {
     .array(fc.tuple(name, value), { maxLength: 5 })
     .map((members) => `{${members.map(([key, each]) => `${JSON.stringify(key)} : ${each}`)}}`);
   const record = fc.oneof({ arbitrary: object, weight: 8 }, fc.constantFrom(null, 'null', '[1e400]', '"a"'), number);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.array(record, { minLength: 1, maxLength: 4 }), { minLength: 2, maxLength: 6 }),
       (commits) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NO_ORIGINS } from '../../../../iceberg/column-origins.ts';
 import type { Field, TableSchema } from '../../../../iceberg/table-schema.ts';
@@ -78,13 +78,13 @@ describe('JsonObjectScanner', () => {
     });
   }
 
-  it('agrees with JSON.parse on validity and fields, including for mutated text', () => {
+  it('agrees with JSON.parse on validity and fields, including for mutated text', async () => {
     const space = fc.constantFrom(0, 1, '\t', ' \r\n');
     const damage = fc.tuple(
       fc.nat(),
       fc.constantFrom('', '"', '\\', '{', '}', ']', ',', ':', '0', '-', '.', 'e', 'u', ' ', '\n', 't', '\u{1f600}'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue(), space, fc.option(damage), (value, indent, change) => {
         let text = JSON.stringify(
           { 'a"': value, ...(isObject(value) ? (value as object) : { n: -1.5e-7 }) },

@@ -168,7 +168,7 @@ function rowGroupsOf(runs: readonly Run[], readers: readonly ParquetReader[]): R
   let room = 0;
   for (const run of runs) {
     let { skipped } = run;
-    for (let left = run.rowCount; left > 0; ) {
+    for (let left = run.rowCount; left > 0;) {
       if (room === 0) {
         groups.push([]);
         room = rowsMax;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { brokerId } from '../../../../std/brands.ts';
 import { Ledger, type LedgerContents, type Situation } from './ledger.ts';
@@ -109,7 +109,7 @@ const ACTIONS = {
 } satisfies Record<string, (group: Group, partition: number, n: number) => void>;
 const NAMES = Object.keys(ACTIONS) as (keyof typeof ACTIONS)[];
 
-test('no limit is exceeded through lost messages and failovers, and no room is lost for good', () => {
+test('no limit is exceeded through lost messages and failovers, and no room is lost for good', async () => {
   const limit = fc.constantFrom(1, 2, 5);
   const limits = fc
     .record({ rateMax: fc.oneof(limit, fc.constant(NONE)), concurrency: fc.oneof(limit, fc.constant(NONE)) })
@@ -126,7 +126,7 @@ test('no limit is exceeded through lost messages and failovers, and no room is l
     group.ask(0, 9);
     expect(group.leaders[0]!.held).toBe(Math.min(9, limits.rateMax, limits.concurrency));
   });
-  fc.assert(property, { numRuns: 400 });
+  await fc.assert(property, { numRuns: 400 });
 });
 
 function ledgerWith(limits: Partial<GroupLimits>) {

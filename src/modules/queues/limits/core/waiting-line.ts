@@ -65,7 +65,7 @@ export class WaitingLine {
     const parts = new Map<string, number>();
     const slots = new Map(Array.from(this.#askers, ([broker, asker]) => [broker, asker.slots]));
     const open = new Map(this.#places);
-    for (let left = room; left > 0 && open.size > 0; ) {
+    for (let left = room; left > 0 && open.size > 0;) {
       const equalPart = Math.max(1, Math.floor(left / open.size));
       for (const [key, { broker, wanted }] of open) {
         const before = parts.get(key) ?? 0;

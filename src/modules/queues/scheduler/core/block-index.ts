@@ -21,7 +21,7 @@ export class BlockIndex {
   /** How many of its jobs are due at that time. */
   countUntil(timeMs: number): number {
     let low = 0;
-    for (let high = this.length; low < high; ) {
+    for (let high = this.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#numbers[2 * middle]! <= timeMs) low = middle + 1;
       else high = middle;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OffsetRanges, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
 import { NO_DETAILS } from '../../../../broker/partition/shares/settlement.ts';
@@ -136,7 +136,7 @@ class World {
   /** Runs what the core offers, one fetch at a time, until it offers nothing. */
   drain(): number[] {
     const started: number[] = [];
-    for (let before = -1; before < started.length; ) {
+    for (let before = -1; before < started.length;) {
       before = started.length;
       this.finish();
       this.respond();
@@ -331,7 +331,7 @@ function expectAllDueToRun(world: World) {
   expect(world.due).toEqual([]);
 }
 
-test('the core starts the same jobs as a model that keeps all of them in memory, and holds only a few', () => {
+test('the core starts the same jobs as a model that keeps all of them in memory, and holds only a few', async () => {
   const steps = fc.array(fc.tuple(fc.nat(ACTIONS.length - 1), fc.nat(15)), { maxLength: 150, size: 'max' });
   const delayLimits = fc.constantFrom(Infinity, Infinity, 4_000, DAY_MS / 2);
   const property = fc.property(anyOptions, delayLimits, steps, (options, delayMaxMs, steps) => {
@@ -349,10 +349,10 @@ test('the core starts the same jobs as a model that keeps all of them in memory,
     expect(world.state.startOffset).toBe(world.jobs.length);
     expect(world.mismatches).toEqual([]);
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
-test('jobs of one kind that arrive without end do not starve a job of another kind', () => {
+test('jobs of one kind that arrive without end do not starve a job of another kind', async () => {
   const delays = fc.constantFrom(undefined, -500, 1_000, 3_000);
   const property = fc.property(anyOptions, delays, delays, (options, floodDelayMs, delayMs) => {
     const world = new World(options);
@@ -374,7 +374,7 @@ test('jobs of one kind that arrive without end do not starve a job of another ki
     while (fetches <= fetchesMax && !runOne().includes(offset)) fetches++;
     expect(fetches).toBeLessThanOrEqual(fetchesMax);
   });
-  fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: 100 });
 });
 
 test('a backlog of due jobs and a backlog of ordinary ones take turns', () => {

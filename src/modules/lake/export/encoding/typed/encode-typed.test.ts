@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { drawAvro, pairsOf } from '../../../../../../test/support/schema-arbitraries.ts';
 import { avroRecord } from '../../../../../../test/support/schema-helpers.ts';
@@ -92,7 +92,7 @@ test('any two Avro schemas share a table, and merging its files changes no row',
     maxLength: 4,
   });
   await fc.assert(
-    fc.asyncProperty(pairsOf(drawAvro), payloads, async (pair, all) => {
+    fc.property(pairsOf(drawAvro), payloads, async (pair, all) => {
       const table = new TypedTable();
       const values = pair.flatMap((schema) => {
         const id = table.register(schema);

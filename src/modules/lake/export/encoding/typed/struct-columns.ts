@@ -2,7 +2,6 @@
 import type { FieldOrigin } from '../../../../../iceberg/field-origins.ts';
 import type { Field } from '../../../../../iceberg/table-schema.ts';
 import type { ShapeField } from '../../../../../schemas/row-shape.ts';
-import { groupBy } from '../../../../../std/group-by.ts';
 import type { ColumnNames } from '../column-names.ts';
 
 export type Mutable<Type> = { -readonly [Key in keyof Type]: Type[Key] };
@@ -41,7 +40,7 @@ export class StructColumns {
     this.#options = options;
     this.#byId = new Map(columns.map((column) => [column.id, column]));
     this.#byName = new Map(columns.map((column) => [column.name, column]));
-    this.#byKey = groupBy(
+    this.#byKey = Map.groupBy(
       origins.flatMap((origin) => origin.keys.map((key) => ({ key, origin }))),
       ({ key }) => key,
     );

@@ -10,7 +10,6 @@ import type { Field, FieldType, StructType, TableSchema } from '../../../../../i
 import { highestId, isList, isMap, isStruct } from '../../../../../iceberg/table-schema.ts';
 import type { Datum, Shape, ShapeField, StructShape } from '../../../../../schemas/row-shape.ts';
 import { isWidening, valueTypeOf } from '../../../../../std/column-types.ts';
-import { groupBy } from '../../../../../std/group-by.ts';
 import type { EncodeTask } from '../../encoder.ts';
 import { ColumnNames } from '../column-names.ts';
 import { OWN_NAMES, SCHEMA_ID } from '../json-layout.ts';
@@ -47,7 +46,7 @@ export class TypedLayout {
     const { typed = [], lastColumnId = highestId(task.schema) } = task.origins ?? NO_ORIGINS;
     this.#task = task;
     this.#schema = structuredClone(task.schema);
-    this.#byParent = groupBy(structuredClone([...typed]), ({ parent }) => parent);
+    this.#byParent = Map.groupBy(structuredClone([...typed]), ({ parent }) => parent);
     this.#lastColumnId = lastColumnId;
   }
 
