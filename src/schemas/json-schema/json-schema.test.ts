@@ -167,5 +167,15 @@ it('a recursive schema with patterns is compared with one that has other pattern
 });
 
 it('a schema that the validator cannot load refuses values with a SchemaError', () => {
-  expect(() => schemaOf('JSON', { '\ud800': {} }).fromJson('1')).toThrow(SchemaError);
+  const twins = { a: { $id: 'same', type: 'string' }, b: { $id: 'same', type: 'integer' } };
+  expect(() => schemaOf('JSON', { definitions: twins }).fromJson('1')).toThrow(SchemaError);
 });
+
+it.each(['draft-04/schema#', 'draft-06/schema#', 'draft-07/schema#', 'draft/2020-12/schema'])(
+  'values are validated against a schema of %s',
+  (draft) => {
+    const schema = schemaOf('JSON', { $schema: `http://json-schema.org/${draft}`, type: 'integer' });
+    expect(() => schema.fromJson('1')).not.toThrow();
+    expect(() => schema.fromJson('"one"')).toThrow(/integer/);
+  },
+);
