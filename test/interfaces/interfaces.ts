@@ -62,7 +62,7 @@ export async function listInterfaces(): Promise<{ names: Interfaces; messages: I
       exports: Object.keys(manifest.exports).filter((path) => manifest.exports[path] !== null),
       'flotilla/testing': matchesIn(
         ['src/testing/testing.d.cts'],
-        /^(?:export (?:declare )?\w+ | {2}(?:readonly )?)(\w+)/gm,
+        /^(?:export (?:declare )?\w+ | {2}(?:readonly )?)(\w+)\b(?! \|)/gm,
       ),
       'flotilla/kafkajs': matchesIn(['src/kafkajs/kafkajs.d.cts'], /^(?:export (?:declare )?\w+| +readonly) (\w+)/gm),
       'flotilla/queue': matchesIn(['src/queue/queue.d.cts'], /^(?:export (?:declare )?\w+ | {2}(?:readonly )?)(\w+)/gm),
