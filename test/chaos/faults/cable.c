@@ -52,7 +52,7 @@ static int64_t now_us(void) {
   return now.tv_sec * 1000000LL + now.tv_nsec / 1000;
 }
 static int64_t below(int64_t limit) { return limit <= 0 ? 0 : (int64_t)(drand48() * limit); }
-static int hits(int64_t millionths) { return millionths > 0 && below(1000000) < millionths; }
+static bool hits(int64_t millionths) { return millionths > 0 && below(1000000) < millionths; }
 
 static void enqueue(struct link *link, const uint8_t *bytes, int length) {
   if (waiting_count == WAITING_MAX) { link->lost++; return; }

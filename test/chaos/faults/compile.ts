@@ -1,4 +1,4 @@
-/** Compiles the C helpers with the system compiler. */
+/** Compiles the C helpers as C23 with the system compiler. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -15,10 +15,9 @@ export function compileCable(directory: string): Compiled {
 
 function compile(source: string, path: string, options: readonly string[]): Compiled {
   if (process.platform !== 'linux') return { missing: 'This needs Linux' };
+  const file = fileURLToPath(new URL(source, import.meta.url));
   try {
-    execFileSync('cc', ['-O2', '-o', path, fileURLToPath(new URL(source, import.meta.url)), ...options], {
-      stdio: 'pipe',
-    });
+    execFileSync('cc', ['-std=c23', '-O2', '-o', path, file, ...options], { stdio: 'pipe' });
     return { path };
   } catch (error) {
     return { missing: `The C compiler failed: ${(error as Error).message.split('\n')[0]}` };

@@ -80,13 +80,13 @@ static char wal_root[PATH_MAX];
 static char backups[PATH_MAX - 32];
 static int journal_fd = -1;
 static pthread_mutex_t journal_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct tracked { ino_t inode; int reader; int direct; int written_through; } tracked[FDS_MAX];
+static struct tracked { ino_t inode; int reader; bool direct; bool written_through; } tracked[FDS_MAX];
 
 static int flush(int fd, int (*real)(int));
 
-#define REAL(name) ({ static __typeof__(&name) real; if (!real) real = (__typeof__(&name))dlsym(RTLD_NEXT, #name); real; })
+#define REAL(name) ({ static typeof(&name) real; if (!real) real = (typeof(&name))dlsym(RTLD_NEXT, #name); real; })
 
-__attribute__((constructor)) static void begin(void) {
+[[gnu::constructor]] static void begin(void) {
   const char *directory = getenv("CHAOS_DIR"), *cluster = getenv("CHAOS_ROOT");
   if (!directory || !cluster) return;
   static char command[1 << 16];
@@ -116,7 +116,7 @@ __attribute__((constructor)) static void begin(void) {
   control = page;
 }
 
-static int is_journaled(void) { return control && control->journal; }
+static bool is_journaled(void) { return control && control->journal; }
 
 static const char *after(const char *prefix, const char *path) {
   size_t length = strlen(prefix);
@@ -126,28 +126,28 @@ static const char *after(const char *prefix, const char *path) {
 /* The rest of a path in the data directory or in wal.dir; NULL for any other path. */
 static const char *inside(const char *path) { return after(root, path) ? after(root, path) : after(wal_root, path); }
 
-static int is_ours(const char *path) { return control && inside(path); }
+static bool is_ours(const char *path) { return control && inside(path); }
 
 /* Excludes the directory's own entry, which the operator creates. */
-static int is_below(const char *path) { return is_ours(path) && inside(path)[0] == '/' && inside(path)[1]; }
+static bool is_below(const char *path) { return is_ours(path) && inside(path)[0] == '/' && inside(path)[1]; }
 
-static void die(void) {
+[[noreturn]] static void die(void) {
   control->deaths++;
   kill(getpid(), SIGKILL);
   for (;;) pause();
 }
 
 /* Counts down; true when it reaches zero by this call. */
-static int due(_Atomic int64_t *countdown) {
+static bool due(_Atomic int64_t *countdown) {
   int64_t value = *countdown;
   while (value > 0) if (atomic_compare_exchange_weak(countdown, &value, value - 1)) return value == 1;
-  return 0;
+  return false;
 }
 
-static int take(_Atomic int64_t *budget) {
+static bool take(_Atomic int64_t *budget) {
   int64_t value = *budget;
-  while (value > 0) if (atomic_compare_exchange_weak(budget, &value, value - 1)) return 1;
-  return 0;
+  while (value > 0) if (atomic_compare_exchange_weak(budget, &value, value - 1)) return true;
+  return false;
 }
 
 /* Dies at the named point; `path` may be NULL if the file of `fd` is meant. */
@@ -185,7 +185,7 @@ static uint64_t note(struct record r, const void *text, size_t text_bytes, const
   return r.event;
 }
 
-static void track(int fd, const char *path, int flags, int existed) {
+static void track(int fd, const char *path, int flags, bool existed) {
   if (fd < 0 || fd >= FDS_MAX || !is_ours(path)) return;
   struct stat info;
   if (fstat(fd, &info) || !S_ISREG(info.st_mode)) return;
@@ -234,12 +234,12 @@ static uint64_t note_old(uint32_t type, int fd, struct tracked *file, uint64_t o
 
 static void note_done(uint64_t event) { note((struct record){.type = DONE, .offset = event}, NULL, 0, NULL); }
 
-static int has_write_fault(void) {
+static bool has_write_fault(void) {
   control->writes++;
   delay(control->write_delay_us);
-  if (take(&control->write_failures)) { control->writes_failed++; errno = EIO; return 1; }
-  if (control->disk_full) { control->writes_full++; errno = ENOSPC; return 1; }
-  return 0;
+  if (take(&control->write_failures)) { control->writes_failed++; errno = EIO; return true; }
+  if (control->disk_full) { control->writes_full++; errno = ENOSPC; return true; }
+  return false;
 }
 
 static ssize_t tracked_write(int fd, struct tracked *file, const struct iovec *parts, int count, off_t offset) {
@@ -347,7 +347,7 @@ int fdatasync(int fd) { return flush(fd, REAL(fdatasync)); }
       mode = va_arg(rest, mode_t);                                        \
       va_end(rest);                                                       \
     }                                                                     \
-    int existed = !(flags & O_CREAT) || !control || !access(path, F_OK);  \
+    bool existed = !(flags & O_CREAT) || !control || !access(path, F_OK); \
     if (!existed) point(OP_CREATE, path, -1);                             \
     int fd = REAL(name)(path, is_ours(path) ? flags & ~O_DSYNC : flags, mode); \
     track(fd, path, flags, existed);                                      \
@@ -465,8 +465,7 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
   now->tv_nsec = ns % 1000000000LL;
   return 0;
 }
-int gettimeofday(struct timeval *restrict now, void *restrict zone) {
-  (void)zone;
+int gettimeofday(struct timeval *restrict now, [[maybe_unused]] void *restrict zone) {
   struct timespec exact;
   clock_gettime(CLOCK_REALTIME, &exact);
   now->tv_sec = exact.tv_sec;
