@@ -26,7 +26,7 @@ const PROMETHEUS = `${unpack('prometheus')} && ln -sf ../usr/bin/prometheus ../u
 /** The command becomes executable last, so an interrupted installation is retried. */
 const DUCKDB = [
   'python3 -m venv $TOOLS/duckdb',
-  '$TOOLS/duckdb/bin/pip install -q duckdb==1.5.5 duckdb-extension-avro==1.5.5 duckdb-extension-iceberg==1.5.5 pytz',
+  '$TOOLS/duckdb/bin/pip install -q duckdb==2.0.0 duckdb-extension-avro==2.0.0 duckdb-extension-iceberg==2.0.0 pytz',
   'mkdir -p $TOOLS/bin',
   `printf '#!/bin/sh\\nexec "%s/duckdb/bin/python" "$@"\\n' "$TOOLS" > $TOOLS/bin/duckdb-python`,
   'chmod +x $TOOLS/bin/duckdb-python',

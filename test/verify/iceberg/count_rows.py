@@ -69,7 +69,7 @@ def duckdb():
         con.execute(f"ATTACH 'lake' AS lake (TYPE iceberg, ENDPOINT '{place}', AUTHORIZATION_TYPE 'none')")
     for topic, mode in topics:
         table = f"lake.kafka.{topic}" if is_catalog else f"iceberg_scan('{address(topic)}')"
-        yield topic, con.sql(query(topic, table, mode, lambda column: f"decode({column})")).fetchone()
+        yield topic, con.sql(query(topic, table, mode, lambda column: f"decode({column})")).fetchall()[0]
 
 
 def pyiceberg():

@@ -21,11 +21,11 @@ else:
     table = load_catalog("lake", uri=uri).load_table((namespace, name))
     source = table.metadata_location
 query = f"""select count(*), sum("offset"), count(distinct ("partition", "offset")) from iceberg_scan('{source}')"""
-by_duckdb = con.sql(query).fetchone()
+by_duckdb = con.sql(query).fetchall()[0]
 rows = table.scan().to_arrow()
 offsets = rows["offset"].to_pylist()
 by_pyiceberg = (len(offsets), sum(offsets), len(set(zip(rows["partition"].to_pylist(), offsets))))
 assert by_duckdb == by_pyiceberg, (by_duckdb, by_pyiceberg)
-late = con.sql(f"""select count(*) from iceberg_scan('{source}') where "offset" >= 150""").fetchone()[0]
+late = con.sql(f"""select count(*) from iceberg_scan('{source}') where "offset" >= 150""").fetchall()[0][0]
 assert late == table.scan(row_filter="offset >= 150").to_arrow().num_rows
 print(*by_duckdb, late, table.current_snapshot().summary["flotilla.next"])
