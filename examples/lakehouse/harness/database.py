@@ -1,7 +1,9 @@
 """The SQL views that the checks read. They show one snapshot, while the producer and the stream keep running."""
 
+import json
 import re
 import time
+from importlib.resources import files
 from pathlib import Path
 from urllib.parse import unquote, urlparse
 
@@ -28,16 +30,17 @@ def below(ends: list[int]) -> str:
 
 
 class Database:
-    """Spark lists the files of each table, and DuckDB reads them, which is much faster on two cores."""
+    """Spark lists the files of each Delta table, and DuckDB reads them, which is much faster on two cores."""
 
     def __init__(self, lake: Lakehouse, warehouse: Path) -> None:
         self._lake = lake
+        self._export_metadata = warehouse / "kafka" / TOPIC / "metadata"
         self._versions: dict[str, int] = {}
         self._duckdb = duckdb.connect()
         self._duckdb.execute(f"SET TimeZone = 'UTC'; SET enable_progress_bar = false; CREATE TABLE ledger ({LEDGER})")
-        lake.spark.conf.set("spark.sql.catalog.flotilla", "org.apache.iceberg.spark.SparkCatalog")
-        for name, value in {"type": "hadoop", "warehouse": str(warehouse), "cache-enabled": "false"}.items():
-            lake.spark.conf.set(f"spark.sql.catalog.flotilla.{name}", value)
+        for name in ("avro", "iceberg"):
+            extension = files(f"duckdb_extension_{name}") / f"extensions/v{duckdb.__version__}/{name}.duckdb_extension"
+            self._duckdb.execute(f"LOAD '{extension}'")
 
     def execute(self, statement: str) -> None:
         self._duckdb.execute(statement)
@@ -64,12 +67,12 @@ class Database:
 
     def define_export(self, ends: list[int]) -> None:
         """Waits until the watermark of Flotilla's Iceberg table has reached `ends`."""
-        spark, table = self._lake.spark, f"flotilla.kafka.{TOPIC}"
         while True:
-            watermark = spark.sql(f"SHOW TBLPROPERTIES {table} ('flotilla.next-offsets')").collect()[0].value
+            version = int((self._export_metadata / "version-hint.text").read_text())
+            metadata = self._export_metadata / f"v{version}.metadata.json"
+            watermark = json.loads(metadata.read_text())["properties"].get("flotilla.next-offsets", "")
             offsets = dict(re.findall(r"(\d+):(\d+)@", watermark))
             if covers([int(offsets.get(str(partition), 0)) for partition in range(PARTITIONS)], ends):
                 break
             time.sleep(1)
-        files = [row.file_path for row in spark.sql(f"SELECT file_path FROM {table}.files").collect()]
-        self._duckdb.read_parquet(files, hive_partitioning=False).filter(below(ends)).create_view("export")
+        self._duckdb.table_function("iceberg_scan", [str(metadata)]).filter(below(ends)).create_view("export")
