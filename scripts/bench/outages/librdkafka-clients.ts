@@ -13,7 +13,7 @@ export function installLibrdkafka(): void {
     'install',
     '-q',
     '--disable-pip-version-check',
-    'confluent-kafka==2.16.1',
+    'confluent-kafka==2.16.2',
   ]);
 }
 

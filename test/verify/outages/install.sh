@@ -12,7 +12,7 @@ with_python() {
 }
 case $1 in
   java) exec "$here/../install-java-program.sh" outage-java outages client WithJava ;;
-  librdkafka) with_python confluent-kafka==2.16.1 with_librdkafka.py ;;
+  librdkafka) with_python confluent-kafka==2.16.2 with_librdkafka.py ;;
   kafka-python) with_python kafka-python==3.0.13 with_kafka_python.py ;;
   aiokafka) with_python aiokafka==0.15.0 with_aiokafka.py ;;
   kafka-go | sarama | franz-go)

@@ -6,7 +6,7 @@ mkdir -p "$there" "$TOOLS/bin"
 case $1 in
   python)
     python3 -m venv "$there/python"
-    "$there/python/bin/pip" install -q 'confluent-kafka[avro,json,protobuf]==2.16.1'
+    "$there/python/bin/pip" install -q 'confluent-kafka[avro,json,protobuf]==2.16.2'
     command="'$there/python/bin/python'"
     ;;
   confluent-js)
