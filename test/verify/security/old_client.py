@@ -1,6 +1,11 @@
 """Writes a record with kafka-python 2.0.2 and reads it: BOOTSTRAP CA_FILE MECHANISM USER PASSWORD TOPIC."""
 import sys
 
+import six
+
+# The library's own copy of six cannot import this module since Python 3.12.
+sys.modules["kafka.vendor.six.moves"] = six.moves
+
 from kafka import KafkaConsumer, KafkaProducer
 
 bootstrap, ca_file, mechanism, user, password, topic = sys.argv[1:]
