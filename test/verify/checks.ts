@@ -5,7 +5,7 @@ import { LIBRARIES_TO_INSTALL } from './outages/clients.ts';
 export interface Check {
   /** Roughly how long it takes on two cores, once its programs are installed. */
   readonly minutes: number;
-  /** The commands that the machine must have to install and run it. Java must be version 17 or newer. */
+  /** The commands that the machine must have to install and run it. Java must be version 25 or newer. */
   readonly needs: readonly string[];
   readonly note?: string;
   /** Test files in this folder. */
@@ -18,7 +18,7 @@ export interface Check {
 
 const CHROMIUM = 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core';
 const POSTGRESQL = 'apt-get install -y --no-install-recommends postgresql';
-const VERSITYGW = 'GOBIN=$TOOLS/bin go install github.com/versity/versitygw/cmd/versitygw@v1.8.0';
+const VERSITYGW = 'GOBIN=$TOOLS/bin go install github.com/versity/versitygw/cmd/versitygw@v1.12.0';
 /** Unpacks a Debian package without installing it or starting its service. */
 const unpack = (name: string): string =>
   `cd $TOOLS && apt-get download ${name} && dpkg-deb -x ${name}_*.deb . && rm ${name}_*.deb && mkdir -p bin`;
@@ -356,14 +356,14 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   },
   lake: {
     minutes: 4,
-    needs: ['java', 'mvn', 'python3', 'go'],
+    needs: ['java', 'mvn', 'python3', 'go', 'micromamba'],
     note: 'installs 1.5 GB',
     tests: ['lake.verify.ts'],
     programs: { versitygw: VERSITYGW, 'iceberg-python': 'test/verify/iceberg/install.sh' },
   },
   schemas: {
     minutes: 5,
-    needs: ['java', 'mvn', 'python3'],
+    needs: ['java', 'mvn', 'python3', 'micromamba'],
     tests: ['clients', 'kills', 'formats', 'tables', 'evolved', 'manual', 'fuzz'].map(
       (name) => `schemas/${name}.verify.ts`,
     ),
@@ -391,7 +391,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   },
   iceberg: {
     minutes: 5,
-    needs: ['java', 'mvn', 'python3'],
+    needs: ['java', 'mvn', 'python3', 'micromamba'],
     tests: ['iceberg.verify.ts'],
     programs: { 'iceberg-read': 'test/verify/iceberg/install.sh' },
   },
