@@ -10,7 +10,7 @@ frugal='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'
 mkdir -p "$there" "$TOOLS/bin"
 MAVEN_OPTS="$MAVEN_OPTS $frugal" mvn -q -B -f "$here/pom.xml" -P "$profile" dependency:copy-dependencies \
   -DincludeScope=runtime -DoutputDirectory="$there/lib"
-[ ! -e "$here/$class.java" ] || javac -cp "$there/lib/*" -d "$there/classes" "$here/$class.java"
+[ ! -e "$here/$class.java" ] || javac --release 25 -cp "$there/lib/*" -d "$there/classes" "$here/$class.java"
 java="java -Xmx512m $frugal -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp '$there/classes:$there/lib/*'"
 printf '#!/bin/sh\nexec %s %s "$@"\n' "$java" "$class" > "$TOOLS/bin/$command"
 chmod +x "$TOOLS/bin/$command"

@@ -4,7 +4,8 @@
   <properties><kafka>4.4.0</kafka></properties>
   <dependencies>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>${artifact}</artifactId><version>${kafka}</version></dependency>
-    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.20</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.20</version></dependency>
   </dependencies>
   <profiles>
     <profile><id>client</id><properties><artifact>kafka-clients</artifact></properties></profile>
