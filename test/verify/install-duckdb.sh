@@ -3,7 +3,8 @@
 set -e
 there=$TOOLS/duckdb-cli
 python3 -m venv "$there"
-"$there/bin/pip" install -q duckdb-cli==2.0.0 duckdb-extension-avro==2.0.0 duckdb-extension-iceberg==2.0.0
+# The Iceberg extension of 2.0.0 fails an assertion on a query of the change-data-capture check.
+"$there/bin/pip" install -q duckdb-cli==1.5.5 duckdb-extension-avro==1.5.5 duckdb-extension-iceberg==1.5.5
 for extension in "$there"/lib/*/site-packages/duckdb_extension_*/extensions/*/*.duckdb_extension; do
   HOME=$there "$there/bin/duckdb" -c "INSTALL '$extension'"
 done
