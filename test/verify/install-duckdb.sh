@@ -4,7 +4,8 @@ set -e
 there=$TOOLS/duckdb-cli
 python3 -m venv "$there"
 # The Iceberg extension of 2.0.0 fails an assertion on a query of the change-data-capture check.
-"$there/bin/pip" install -q duckdb-cli==1.5.5 duckdb-extension-avro==1.5.5 duckdb-extension-iceberg==1.5.5
+# The extensions depend on the Python library, which is not needed here and has no build of 1.5.5 for Python 3.15.
+"$there/bin/pip" install -q --no-deps duckdb-cli==1.5.5 duckdb-extension-avro==1.5.5 duckdb-extension-iceberg==1.5.5
 for extension in "$there"/lib/*/site-packages/duckdb_extension_*/extensions/*/*.duckdb_extension; do
   HOME=$there "$there/bin/duckdb" -c "INSTALL '$extension'"
 done
