@@ -12,6 +12,11 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+defaults:
+  run:
+    # A login shell activates the environment with the compiler and Python.
+    shell: bash -eo pipefail -l {0}
+
 jobs:
   test:
     strategy:
@@ -26,6 +31,10 @@ jobs:
         with:
           node-version: 26
           cache: npm
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: tools
+          create-args: gcc=16 python=3.15
       - run: .ci/run ${{ matrix.part }}
 
   # The demo kills brokers under load, and fails if a record is lost.

@@ -8,6 +8,11 @@ on:
 permissions:
   contents: read
 
+defaults:
+  run:
+    # A login shell activates the environment with the compiler and Python.
+    shell: bash -eo pipefail -l {0}
+
 jobs:
   search:
     name: ${{ matrix.name }}
@@ -36,6 +41,10 @@ jobs:
         with:
           node-version: 26
           cache: npm
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: tools
+          create-args: gcc=16 python=3.15
       - run: npm ci
       - run: ${{ matrix.command }}
 
@@ -88,6 +97,8 @@ jobs:
           go-version: stable
           cache: false
       - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: tools
+          create-args: gcc=16 python=3.15
       - run: npm ci
       - run: ${{ matrix.command }}
-        shell: bash

@@ -7,7 +7,7 @@ mkdir -p "$there" "$TOOLS/bin"
 case $1 in
   librdkafka)
     python3 -m venv "$there/python"
-    "$there/python/bin/pip" install -q confluent-kafka==2.16.1
+    "$there/python/bin/pip" install -q confluent-kafka==2.16.2
     cp "$here/rack_consumer.py" "$there"
     command="'$there/python/bin/python' '$there/rack_consumer.py'"
     ;;

@@ -10,7 +10,7 @@ case $1 in
     ;;
   librdkafka)
     python3 -m venv "$there/python"
-    "$there/python/bin/pip" install -q confluent-kafka==2.16.1
+    "$there/python/bin/pip" install -q confluent-kafka==2.16.2
     cp "$here/librdkafka_members.py" "$there"
     command="'$there/python/bin/python' '$there/librdkafka_members.py'"
     ;;
