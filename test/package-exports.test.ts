@@ -162,6 +162,10 @@ describe('the bill of materials', () => {
     const outsideAwsSdk = undeclared.filter((each) => bundlesOf(each).join() !== 'aws-sdk.cjs');
     expect(outsideAwsSdk.map(({ name }) => name)).toEqual(['valibot']);
   });
+
+  it('has no library that is installed only as a peer, because Yarn would build a git URL without it', () => {
+    expect(Object.keys(packages).filter((path) => packages[path].peer && !packages[path].optional)).toEqual([]);
+  });
 });
 
 describe('flotilla resolve-trace', () => {
