@@ -61,9 +61,11 @@ export class AzureApi implements CloudApi {
   }
 
   async list(attempt: Attempt, { prefix, after, limit, token }: ListQuery): Promise<CloudPage> {
-    const isInside = after.startsWith(prefix) && after !== prefix;
+    // A server may compare names in UTF-16, which is sure to agree with the order of bytes only for ASCII.
+    const startFrom = after.replace(/\P{ASCII}.*/su, '');
+    const isInside = startFrom.startsWith(prefix) && startFrom !== prefix;
     const { value: page, done } = await this.#containerFor(attempt)
-      .listBlobsFlat({ prefix, includeMetadata: true, ...(isInside && { startFrom: after }) })
+      .listBlobsFlat({ prefix, includeMetadata: true, ...(isInside && { startFrom }) })
       .byPage({ maxPageSize: limit, ...(token && { continuationToken: token }) })
       .next();
     if (done || page.containerName === undefined) throw foreignResponse();
