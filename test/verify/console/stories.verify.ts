@@ -166,6 +166,7 @@ describe('an open cluster', () => {
     await press(page, 'Write');
     await sees(page, /hello.*Written to brief/s);
     await press(page, 'Delete…');
+    await sees(page, /Deleted\s+\d[\d,]* record/);
     await page.keyboard.type('brie\n');
     await screenshot(page, 'story-delete');
     expect(await stage.flotilla('topics', 'list')).toContain('brief');
@@ -267,6 +268,7 @@ describe('a secure cluster', () => {
     await sees(page, 'orderId');
     expect(await page.evaluate(() => document.cookie)).toBe('');
     await press(page, 'Delete…');
+    await sees(page, /Deleted\s+\d[\d,]* record/);
     await page.keyboard.type('secret\n');
     await sees(page, 'you do not have permission');
     await page.keyboard.press('Escape');
