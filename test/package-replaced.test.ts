@@ -6,7 +6,7 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { build, builtFile, ROOT } from './support/build.ts';
 import { ScriptCluster } from './support/script-cluster.ts';
 
-const INSTALLED = ['package.json', 'dist/src', 'dist/scripts', 'node_modules/@node-rs', 'node_modules/@toondepauw'];
+const INSTALLED = ['package.json', 'dist/src', 'dist/scripts', 'node_modules/@node-rs'];
 
 beforeAll(() => build());
 
