@@ -60,5 +60,7 @@ export default defineConfig({
     testTimeout: 180_000,
     // Some start brokers.
     hookTimeout: 180_000,
+    // The default of a second is too short for real brokers on a busy machine.
+    expect: { poll: { timeout: 30_000 } },
   },
 });

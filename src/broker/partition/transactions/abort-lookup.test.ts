@@ -173,7 +173,7 @@ it.each(['compaction', 'retention'])(
         }),
     );
     const reading = Promise.resolve(replica.partition.read(0, 1e6, true, 'committed'));
-    await vi.waitFor(() => expect(paused).toHaveBeenCalledTimes(2));
+    await vi.waitFor(() => expect(paused).toHaveBeenCalledTimes(2), 30_000);
     paused.mockRestore();
     if (cause === 'retention') replica.apply(moveLogStartCommand(14));
     else for (let count = 0; count < 2; count++) await replica.compactAll();
