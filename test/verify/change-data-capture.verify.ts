@@ -1,5 +1,7 @@
 /** Follows the manual's recipe, then changes rows at random while brokers and Connect are killed. */
 import { execFile } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
@@ -106,6 +108,15 @@ test("the view of change-data-capture.md has PostgreSQL's rows", async ({ annota
   });
   await expectSameRows();
   await postgres('ALTER TABLE orders REPLICA IDENTITY FULL; UPDATE orders SET id = id + 1000 WHERE id % 2 = 0');
+  await expectSameRows();
+
+  // Without its position, as after a crash in its first minute, Connect takes another snapshot.
+  await connect.kill();
+  rmSync(join(page.directory, 'connect.offsets'), { force: true });
+  await postgres('DELETE FROM orders WHERE id % 3 = 0');
+  connect = worker.start();
+  await expectSameRows();
+  await change();
   await expectSameRows();
 
   const types = Object.values(COLUMNS).map(([, type]) => type);
