@@ -1,82 +1,80 @@
 /**
- * `npx tsx scripts/bench/volumes.ts`: throughput on volumes with limited bandwidth, with and without wal.dir. Each
- * volume is a loop device with ext4. It needs root and the blkio controller of cgroup v1.
+ * `npx tsx scripts/bench/volumes.ts [WORKLOAD]`: three brokers on volumes with limited bandwidth. It compares one volume
+ * with wal.dir, or this build with another. It needs root and the blkio controller of cgroup v1.
  */
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { Command } from 'commander';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Argument, Command } from 'commander';
 import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
-import { createTopic, deleteTopic } from '../../test/support/clients/raw-client.ts';
-import { type BenchCluster, BUILT_BROKER, withCluster } from './bench-cluster.ts';
+import { entryOf } from '../../src/std/entry-of.ts';
+import { builtFile } from '../../test/support/build.ts';
+import { fill } from '../../test/support/clients/fill.ts';
+import { deleteTopic } from '../../test/support/clients/raw-client.ts';
+import { BUILT_BROKER, withCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
-import { loadCluster } from './load-cluster.ts';
+import { LimitedVolume } from './limited-volume.ts';
+import { create, WORKLOADS } from './volume-workloads.ts';
 
-const BLKIO = '/sys/fs/cgroup/blkio';
-const IOPS = 3000;
+/** More than the WAL's limit, so that all its files exist. */
+const WARM_UP_BYTES = 400e6;
 
-const options = new Command('volumes')
-  .option('--megabytes <N>', 'write bandwidth of each volume, in MB/s', positiveNumber, 125)
+const command = new Command('volumes')
+  .addArgument(new Argument('[workload]').choices(Object.keys(WORKLOADS)).default('write'))
+  .option('--against <BUILD>', 'a built work tree to compare with, both on one volume')
+  .option('--megabytes <N>', 'bandwidth of each volume, in MB/s', positiveNumber, 125)
+  .option('--gigabytes <N>', 'size of each volume', wholeNumber(2), 5)
+  .option('--kept <N>', 'megabytes that retention keeps, or that a backlog has', positiveNumber, 600)
+  .option('--partitions <N>', 'partitions of the topic', wholeNumber(2), 12)
+  .option('--batch <BYTES>', 'size of a batch', wholeNumber(1024), 65_536)
   .option('--directory <PATH>', 'where the images of the volumes lie; it must be faster than they', '/dev/shm')
-  .option('--rounds <N>', 'runs of each cluster', wholeNumber(1), 7)
-  .option('--seconds <N>', 'duration of each measurement', positiveNumber, 5)
-  .option('--port <PORT>', 'first of 600 ports', wholeNumber(1024, 64_900), 23_000)
-  .parse()
-  .opts<{ megabytes: number; directory: string; rounds: number; seconds: number; port: number }>();
-
-const run = (command: string, ...args: string[]): string => execFileSync(command, args, { encoding: 'utf8' }).trim();
-const undo: (() => unknown)[] = [];
-process.on('exit', () => {
-  for (const step of undo.reverse()) step();
-});
+  .option('--rounds <N>', 'runs of each cluster', wholeNumber(1), 3)
+  .option('--seconds <N>', 'duration of each measurement', positiveNumber, 30)
+  .option('--port <PORT>', 'first of 300 ports', wholeNumber(1024, 64_900), 23_000)
+  .parse();
+const options = command.opts<
+  { against?: string; directory: string } & Record<
+    'megabytes' | 'gigabytes' | 'kept' | 'partitions' | 'batch' | 'rounds' | 'seconds' | 'port',
+    number
+  >
+>();
+const workload = WORKLOADS[command.processedArgs[0] as keyof typeof WORKLOADS];
 
 const images = mkdtempSync(join(options.directory, 'flotilla-volumes-'));
-undo.push(() => rmSync(images, { recursive: true }));
+const mounted = new Map<string, LimitedVolume>();
+process.on('exit', () => {
+  unmount();
+  rmSync(images, { recursive: true });
+});
 
-/** The limits are set in the root group, because cgroup v1 charges background writes to it. */
-function createVolume(name: string): string {
-  const [image, mountPoint] = [join(images, `${name}.img`), join(images, name)];
-  run('truncate', '--size=2G', image);
-  run('mkfs.ext4', '-q', '-E', 'lazy_itable_init=0,lazy_journal_init=0', image);
-  const device = run('losetup', '--find', '--show', image);
-  undo.push(() => run('losetup', '--detach', device));
-  mkdirSync(mountPoint);
-  run('mount', device, mountPoint);
-  undo.push(() => run('umount', '--lazy', mountPoint));
-  const number = readFileSync(`/sys/block/${basename(device)}/dev`, 'utf8').trim();
-  for (const [unit, limit] of Object.entries({ bps: options.megabytes * 1e6, iops: IOPS })) {
-    const file = join(BLKIO, `blkio.throttle.write_${unit}_device`);
-    writeFileSync(file, `${number} ${limit}`);
-    undo.push(() => writeFileSync(file, `${number} 0`));
-  }
-  return mountPoint;
+function unmount(): void {
+  for (const volume of mounted.values()) volume.remove();
+  mounted.clear();
 }
 
-async function load(cluster: BenchCluster): Promise<Figures> {
-  const [bootstrap] = cluster.endpoints;
-  const topic = `volumes-${Date.now()}`;
-  const target = await createTopic(bootstrap!, { name: topic, partitions: 12, replicationFactor: 3 });
-  const times = { warmupMs: 2000, durationMs: options.seconds * 1000 };
-  const figures = await loadCluster(cluster, target, { topic, batchBytes: 65_536, partitionsPerRequest: 4, ...times });
-  await deleteTopic(bootstrap!, topic);
+async function measure(main: string, names: readonly string[]): Promise<Figures> {
+  const mount = (name: string): string =>
+    entryOf(mounted, name, () => new LimitedVolume(join(images, name), options)).path;
+  const properties = (id: number): Record<string, string> => ({
+    'log.retention.check.interval.ms': '5000',
+    ...Object.fromEntries(names.map((name) => [name, mount(`${id}-${name}`)])),
+  });
+  let figures: Figures = {};
+  await withCluster({ main, port: options.port, properties }, async (cluster) => {
+    const { partitions, batch: batchBytes, seconds, kept } = options;
+    await fill(await create({ cluster }, 'warm-up', 12), WARM_UP_BYTES);
+    await deleteTopic(cluster.endpoints[0]!, 'warm-up');
+    const volumes = [...mounted.values()];
+    figures = await workload({ cluster, volumes, partitions, batchBytes, seconds, keptBytes: kept * 1e6 });
+  });
+  unmount();
   return figures;
 }
 
-function withVolumes(
-  names: readonly string[],
-  port: number,
-  work: (cluster: BenchCluster) => Promise<void>,
-): Promise<void> {
-  const properties = (id: number): Record<string, string> =>
-    Object.fromEntries(names.map((name) => [name, createVolume(`${port}-${id}-${name}`)]));
-  return withCluster({ main: BUILT_BROKER, port, properties }, async (cluster) => {
-    for (let warmUp = 0; warmUp < 3; warmUp++) await load(cluster);
-    await work(cluster);
-  });
-}
-
-await withVolumes(['log.dirs'], options.port, (one) =>
-  withVolumes(['log.dirs', 'wal.dir'], options.port + 300, (two) =>
-    inTurns(options.rounds, { 'one volume': () => load(one), 'with wal.dir': () => load(two) }),
-  ),
+const { against, rounds } = options;
+const own = (): Promise<Figures> => measure(BUILT_BROKER, ['log.dirs']);
+await inTurns(
+  rounds,
+  against === undefined
+    ? { 'one volume': own, 'with wal.dir': () => measure(BUILT_BROKER, ['log.dirs', 'wal.dir']) }
+    : { other: () => measure(builtFile('flotilla-broker.cjs', against), ['log.dirs']), 'this build': own },
 );
