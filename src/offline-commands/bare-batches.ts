@@ -1,5 +1,6 @@
 /** Reads the log of a replica whose checkpoint is lost, so that it is unknown which files belong to it. */
-import { intactBatches, type LogFile } from '../broker/salvage/replica-files.ts';
+import type { LogFile } from '../broker/salvage/log-file.ts';
+import { intactBatches } from '../broker/salvage/replica-files.ts';
 import type { RecordBatch } from '../kafka-protocol/record-batch.ts';
 import type { Disk } from '../std/disk.ts';
 

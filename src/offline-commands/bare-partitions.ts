@@ -4,7 +4,7 @@ import type { LogStart } from '../broker/partition/log-start.ts';
 import { ProducerStates } from '../broker/partition/producers/producer-states.ts';
 import { PartitionTransactions } from '../broker/partition/transactions/partition-transactions.ts';
 import { TransactionScan } from '../broker/partition/transactions/transaction-scan.ts';
-import { logFiles } from '../broker/salvage/replica-files.ts';
+import { logFiles } from '../broker/salvage/log-file.ts';
 import type { RecordBatch } from '../kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../kafka-protocol/records.ts';
 import { bareBatches } from './bare-batches.ts';

@@ -1,15 +1,18 @@
 import { createReadStream } from 'node:fs';
-import { chmod, copyFile, open, rename } from 'node:fs/promises';
+import { open, rename, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import { PRIVATE_FILE } from '../node/disk/private-files.ts';
 import { UNFINISHED_SUFFIX } from '../wal/segment-files.ts';
 
 /** The copy gets its name only when it is whole and synced. `beforeRename` can save a file that has that name. */
-export async function copyDurably(from: string, to: string, beforeRename?: () => Promise<void>): Promise<void> {
+export async function copyDurably(
+  from: AsyncIterable<Uint8Array>,
+  to: string,
+  beforeRename?: () => Promise<void>,
+): Promise<void> {
   const unfinished = to + UNFINISHED_SUFFIX;
-  await copyFile(from, unfinished);
-  await chmod(unfinished, PRIVATE_FILE);
+  await writeFile(unfinished, from, { mode: PRIVATE_FILE });
   const file = await open(unfinished, 'r+');
   await file.sync().finally(() => file.close());
   await beforeRename?.();

@@ -6,6 +6,7 @@
  * supported version can propose. If it throws, the broker stops.
  */
 import type { LogIndex, Term } from '../std/brands.ts';
+import type { KeptPlace } from '../std/kept-place.ts';
 
 export interface AppliedEntry {
   readonly index: LogIndex;
@@ -13,6 +14,8 @@ export interface AppliedEntry {
   readonly payload: Uint8Array;
   /** The payload in the pieces that were proposed here, which saves joining them. Undefined for a single piece. */
   readonly pieces?: readonly Uint8Array[] | undefined;
+  /** Where this broker's WAL keeps the payload, if it does. It differs between replicas, so no result may depend on it. */
+  keptPlace?(): KeptPlace | undefined;
 }
 
 /** State up to `index`, durable: files named in `payload` are fsynced before this is returned. */

@@ -2,6 +2,7 @@ import type { ProcessFacts } from '../broker/metrics/metric-sources.ts';
 import type { BrokerCore, BrokerModule } from '../broker/module.ts';
 import type { AnyHandler } from '../broker/network/dispatch.ts';
 import type { ReadKeySet } from '../broker/network/sasl-servers.ts';
+import type { KeptSettings } from '../broker/partition/kept/kept-settings.ts';
 import type { DescriptorShares } from '../broker/replicas/descriptor-shares.ts';
 import type { RaftDriverConfig } from '../raft/driver/raft-driver-config.ts';
 import type { PeerNetwork } from '../raft/peer-network.ts';
@@ -41,6 +42,7 @@ export interface BrokerMachine extends Environment {
   readonly highestFeatureLevel?: number;
   /** Settings that no property has, for brokers in one thread and for the simulation. */
   readonly raftSettings?: Partial<RaftDriverConfig> | undefined;
+  readonly keptSettings?: Partial<KeptSettings> | undefined;
   createModules(core: BrokerCore): readonly BrokerModule[];
   /** Lets the simulation see each replica's state machine before it is used. */
   watchStateMachine?(group: RaftGroup, stateMachine: StateMachine): void;

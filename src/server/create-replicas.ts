@@ -13,7 +13,7 @@ import { DeletionsWriter } from '../broker/salvage/deletions-writer.ts';
 import { RaftDriver } from '../raft/driver/raft-driver.ts';
 import { DirectoryError } from '../raft/identity/identity-error.ts';
 import { refusedStoreMessage } from '../raft/identity/store.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../std/feature-level.ts';
 import { COMMIT, VERSION } from '../std/version.ts';
 import type { Member } from './membership.ts';
 import type { StartContext } from './start-context.ts';
@@ -39,7 +39,7 @@ export function createReplicas(
   { refresh, coordinatorOf }: Pick<PartitionsOptions, 'refresh' | 'coordinatorOf'>,
 ): Replicas {
   const { disk, random, clock, timers, log, highestFeatureLevel = HIGHEST_FEATURE_LEVEL } = machine;
-  const { store, sessions, walMarker } = membership;
+  const { store, sessions, walMarker, keeper } = membership;
   const stateMachine = new MetadataStateMachine({ clusterId: formed.clusterId, disk, timers, highestFeatureLevel });
   const transport = machine.peers.createTransport({
     local: {
@@ -76,9 +76,11 @@ export function createReplicas(
     fail,
   });
   stateMachine.onImageChanged(() => deletions.imageChanged(stateMachine.image));
+  keeper.isAllowed = () => walVolume === undefined && stateMachine.image.featureLevel >= LEVEL.keptSegments;
   const partitions = new Partitions({
     machine,
     config,
+    keeper,
     isSpaceShort: () => space.refusesProduce,
     filesMax: machine.descriptors?.partitionFiles,
     image: () => stateMachine.image,

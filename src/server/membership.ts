@@ -3,6 +3,8 @@
 import { introduceToAll, type PeerDirectory } from '../broker/cluster/membership/peer-directory.ts';
 import type { StoreClaims } from '../broker/cluster/membership/store-claims.ts';
 import { budgetShare } from '../broker/config/memory-budgets.ts';
+import { Keeper } from '../broker/partition/kept/keeper.ts';
+import { KeptFiles } from '../broker/partition/kept/kept-files.ts';
 import { dropIndexes } from '../broker/partition/log/drop-indexes.ts';
 import { SalvagedReplicas } from '../broker/salvage/salvaged-replicas.ts';
 import type { VoterAddress } from '../raft/identity/cluster-identity.ts';
@@ -32,6 +34,7 @@ export class Membership {
   readonly walMarker: WalMarker;
   readonly voters: readonly VoterAddress[];
   readonly formation: ClusterFormation;
+  readonly keeper: Keeper;
   /** Other brokers introduce themselves from the start. Later phases set these two, which need the metadata. */
   claims: StoreClaims | undefined;
   peers: PeerDirectory | undefined;
@@ -57,6 +60,17 @@ export class Membership {
     this.sessions = sessions;
     this.walMarker = walMarker;
     this.voters = config['controller.quorum.voters'].map((voter) => ({ ...voter, brokerId: brokerId(voter.brokerId) }));
+    this.keeper = new Keeper({
+      files: new KeptFiles(machine.disk, context.fail, {
+        settleMs: 2 * config['log.retention.check.interval.ms'],
+        ...machine.keptSettings,
+      }),
+      clock: machine.clock,
+      session: store.session,
+      segmentBytes: usualSegmentBytes(config['wal.segment.bytes']),
+      freeMinBytes: config['disk.free.min.bytes'],
+      freeBytes: () => context.space.freeBytes,
+    });
     this.formation = new ClusterFormation({
       store,
       voters: this.voters,
@@ -111,9 +125,10 @@ export class Membership {
 
   async #openWal(): Promise<Wal> {
     const { config, machine, walVolume, fail } = this.#context;
-    const { store, walMarker } = this;
+    const { store, walMarker, keeper } = this;
     const { disk, clock, timers, log } = machine;
-    const segmentBytes = usualSegmentBytes(config['wal.segment.bytes']);
+    const { segmentBytes } = keeper;
+    const { checkMs, lapMs } = (await keeper.files.load()).settings;
     const options: WalOptions = {
       disk: walVolume?.disk ?? disk,
       clock,
@@ -126,6 +141,7 @@ export class Membership {
       bytesLimit: walVolume?.bytesLimit ?? config['wal.max.bytes'],
       cacheBytes: Math.floor(DEFAULT_CACHE_BYTES * Math.max(0.5, budgetShare(config))),
       otherStallMs: walVolume && (() => walVolume.dataStallMs()),
+      keeping: { keeper, checkMs, lapMs },
     };
     await replaceLostWal(disk, walMarker, options);
     const wal = await Wal.open({ ...options, check: (lastLsn) => walMarker.check(lastLsn) });

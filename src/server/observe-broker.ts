@@ -158,6 +158,7 @@ function countersOf(
     degradedBy: () => driver.degradedBy,
     isDiskStalled: () => driver.isDiskStalled,
     cleaner: () => partitions.cleaner,
+    collector: partitions.collector,
     producerBudget: partitions.producerBudget,
     recompressor: partitions.recompressor,
     fileValues: config.fileValues,

@@ -6,6 +6,7 @@ import { isController } from '../broker/cluster/cluster.ts';
 import { introduceToAll, introductionTask, PeerDirectory } from '../broker/cluster/membership/peer-directory.ts';
 import { encodeReplicaDescriptor } from '../broker/cluster/replica-descriptor.ts';
 import { resolveTopicSettings } from '../broker/config/topic-config.ts';
+import { keptFindings } from '../broker/findings/kept-findings.ts';
 import { pausedRetentionFindings } from '../broker/findings/paused-retention-findings.ts';
 import type { ModuleParts } from '../broker/module.ts';
 import { Recovery } from '../broker/recovery/recovery.ts';
@@ -69,6 +70,8 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
   introduction.start();
   shutdown.first(() => introduction.stop());
   partitions.start();
+  // A corrupt WAL may have had no trace of files that an operator can still save.
+  if (assembly.wal.storeDamage === undefined) partitions.collector.task.start();
   const recovery = new Recovery({
     brokerId: id,
     raft: driver,
@@ -96,6 +99,7 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
   });
   networks.task.start();
   const parts = [
+    { findings: () => keptFindings(id, partitions.collector, clock.monotonicMs()) },
     { findings: () => networkFindings(id, networks), stop: () => networks.task.stop() },
     { commands: [...services.mover.commands(), ...recovery.commands()], stop: () => recovery.task.stop() },
     {

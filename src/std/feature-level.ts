@@ -22,6 +22,8 @@ export const LEVEL = {
   corruptObjects: 18,
   /** A coordinator asks leaders whether records wait for its groups. */
   stuckGroups: 18,
+  /** Under heavy load, large batches stay in the WAL's segments, and partition files have holes in their place. */
+  keptSegments: 18,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

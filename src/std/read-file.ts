@@ -9,7 +9,7 @@ export async function readFile(disk: Disk, path: string): Promise<Uint8Array | u
 }
 
 export async function readIfReadable(
-  file: DiskFile,
+  file: Pick<DiskFile, 'read'>,
   position: number,
   length: number,
 ): Promise<Uint8Array | undefined> {

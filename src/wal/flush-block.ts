@@ -93,7 +93,7 @@ export interface FlushPlace {
 export class FlushBuffer {
   readonly bytes: Uint8Array;
   readonly view: DataView;
-  readonly #words: Uint32Array;
+  readonly words: Uint32Array;
   readonly #stamps: Stamps;
   /** Where in its segment this flush will begin. */
   position = 0;
@@ -120,7 +120,7 @@ export class FlushBuffer {
     assert(bytes.length % BLOCK_BYTES === 0, 'A flush buffer must be a multiple of blocks');
     this.bytes = bytes;
     this.view = viewOf(bytes);
-    this.#words = wordsOf(bytes);
+    this.words = wordsOf(bytes);
     this.#stamps = stamps;
   }
 
@@ -197,7 +197,7 @@ export class FlushBuffer {
 
   /** Stamps the frames' sectors up to `end`, which are checksummed. */
   #stampTo(end: number): void {
-    const words = this.#words;
+    const words = this.words;
     const originals = this.#originals;
     const { sequence } = this;
     const secondWord = this.#secondWord;
@@ -221,8 +221,8 @@ export class FlushBuffer {
 
   /** Stamps a sector whose last bytes are not used. */
   #stampBare(at: number): void {
-    this.#words[at / 4 + STAMP_WORD] = this.sequence;
-    this.#words[at / 4 + STAMP_WORD + 1] = this.#secondWord;
+    this.words[at / 4 + STAMP_WORD] = this.sequence;
+    this.words[at / 4 + STAMP_WORD + 1] = this.#secondWord;
   }
 
   #writeOriginals(framesEnd: number): void {
@@ -232,7 +232,7 @@ export class FlushBuffer {
     let room = HEADER_ORIGINALS * 2;
     for (let sector = framesEnd / 4; slot < end; sector += SECTOR_WORDS) {
       const next = Math.min(slot + room, end);
-      this.#words.set(this.#originals.subarray(slot, next), at);
+      this.words.set(this.#originals.subarray(slot, next), at);
       slot = next;
       at = sector;
       room = SECTOR_ORIGINALS * 2;

@@ -168,6 +168,14 @@ export class Flusher {
     if (this.#running === undefined) this.#start();
   }
 
+  /** Begins the next segment although this one has room. */
+  rollEarly(): void {
+    assert(this.#frameAt < 0, 'A segment begins between frames');
+    this.#closeOpen();
+    this.#roll(0);
+    this.flush();
+  }
+
   oldestFlushWaitMs(): number {
     const since = this.#runningSinceMs ?? this.#waitingSinceMs;
     return since === undefined ? 0 : this.#options.clock.monotonicMs() - since;

@@ -1,5 +1,6 @@
 /** Reads entries from segments. Nearby frames share one read, and each frame's checksums are verified. */
 
+import { slotBytesFor } from '../std/kept-place.ts';
 import { restoreFromMemory } from './flush-block.ts';
 import {
   decodeFrameHeader,
@@ -95,12 +96,13 @@ export class FrameReader {
       const segment = this.#chain.get(sequence);
       if (segment === undefined)
         throw new DamageError(`Entry ${index} of replica ${log.replicaId} has no location in the WAL`);
+      const slotBytes = segment.keptId === undefined ? 0 : slotBytesFor(bytes);
       frames.push({
         segment,
         position,
         firstWanted: index,
         lastWanted: index,
-        bytes: FRAME_HEADER_BYTES + entriesBodyBytes(1, bytes),
+        bytes: FRAME_HEADER_BYTES + entriesBodyBytes(1, bytes) + slotBytes,
       });
     }
     return frames;

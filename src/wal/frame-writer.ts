@@ -5,9 +5,18 @@
 import { assert } from '../std/assert.ts';
 import { crc32c } from '../std/crc32c.ts';
 import { crc32cShifted } from '../std/crc32c-combine.ts';
+import { fillSlots, type KeptPlace, payloadPlace, slotBytesFor } from '../std/kept-place.ts';
 import { payloadBytes } from './entry-cache.ts';
 import type { Flusher } from './flusher.ts';
-import { ENTRIES_PREFIX_BYTES, ENTRY_HEADER_BYTES, entriesBodyBytes, FRAME_KIND, type FrameKind } from './frame.ts';
+import {
+  ENTRIES_FLAG,
+  ENTRIES_PREFIX_BYTES,
+  ENTRY_HEADER_BYTES,
+  entriesBodyBytes,
+  FRAME_HEADER_BYTES,
+  FRAME_KIND,
+  type FrameKind,
+} from './frame.ts';
 import { writeU53 } from './layout.ts';
 import type { ReplicaLog } from './replica-log.ts';
 import type { Entry } from './replica-storage.ts';
@@ -21,10 +30,15 @@ const COMBINED_BYTES_MIN = 1024;
 const NO_BYTES = new Uint8Array(0);
 
 export class FrameWriter {
+  /** The payload of all large entries so far. */
+  largeBytes = 0;
   readonly #flusher: Flusher;
   readonly #frameBytesTarget: number;
+  readonly #largeBytesMin: number;
 
-  constructor(flusher: Flusher, segmentBytes: number) {
+  /** In a kept segment, an entry of at least `largeBytesMin` gets a frame with slots. */
+  constructor(flusher: Flusher, segmentBytes: number, largeBytesMin: number) {
+    this.#largeBytesMin = largeBytesMin;
     this.#flusher = flusher;
     this.#frameBytesTarget = Math.min(FRAME_BYTES_TARGET, segmentBytes / 4);
   }
@@ -39,17 +53,29 @@ export class FrameWriter {
   entries(kind: FrameKind, replica: ReplicaLog, entries: readonly Entry[], commitHint: number): void {
     let start = 0;
     while (start < entries.length) {
+      const isKept = this.#flusher.segment.keptId !== undefined;
       let bytes = 0;
       let end = start;
-      for (; end < entries.length; end++) {
-        const size = payloadBytes(entries[end]!) + ENTRY_HEADER_BYTES;
-        if (end > start && bytes + size > this.#frameBytesTarget) break;
+      let hasSlots = false;
+      for (; end < entries.length && !hasSlots; end++) {
+        const size = payloadBytes(entries[end]!);
+        const isLarge = size >= this.#largeBytesMin;
+        const isFull = bytes + size + (end + 1 - start) * ENTRY_HEADER_BYTES > this.#frameBytesTarget;
+        if (end > start && (isFull || (isKept && isLarge))) break;
         bytes += size;
+        if (isLarge) this.largeBytes += size;
+        hasSlots = isKept && isLarge;
       }
-      this.#run(kind, replica, entries, start, end, bytes - (end - start) * ENTRY_HEADER_BYTES, commitHint);
+      this.#run(kind, replica, entries, start, end, bytes, hasSlots ? slotBytesFor(bytes) : 0, commitHint);
       start = end;
     }
     replica.commitHint = Math.max(replica.commitHint, commitHint);
+  }
+
+  /** Where the payload of an entry lies, if the frame at `position` has slots for it. */
+  keptPlace({ keptId, slotsFrom }: Segment, position: number, payloadBytes: number): KeptPlace | undefined {
+    if (keptId === undefined || position < slotsFrom || payloadBytes < this.#largeBytesMin) return undefined;
+    return payloadPlace(keptId, position + FRAME_HEADER_BYTES + entriesBodyBytes(1, 0), payloadBytes);
   }
 
   /** Writes a segment's table. `moved` writes inside it, so a complete table proves that those entries are there. */
@@ -71,11 +97,12 @@ export class FrameWriter {
     start: number,
     end: number,
     payloadLength: number,
+    slotBytes: number,
     commitHint: number,
   ): void {
     const count = end - start;
-    const at = this.#flusher.begin(entriesBodyBytes(count, payloadLength));
-    const { bytes, view, sequence } = this.#flusher.buffer;
+    const at = this.#flusher.begin(entriesBodyBytes(count, payloadLength) + slotBytes);
+    const { bytes, view, words, sequence } = this.#flusher.buffer;
     writeU53(view, at, commitHint);
     let headerAt = at + ENTRIES_PREFIX_BYTES;
     let payloadAt = headerAt + count * ENTRY_HEADER_BYTES;
@@ -94,11 +121,19 @@ export class FrameWriter {
       headerAt += ENTRY_HEADER_BYTES;
     }
     const payloadsAt = at + ENTRIES_PREFIX_BYTES + count * ENTRY_HEADER_BYTES;
-    const bodyChecksum =
+    let bodyChecksum =
       payloadLength >= count * COMBINED_BYTES_MIN
         ? combinedChecksum(crc32c(bytes.subarray(at, payloadsAt)), entries, start, end)
         : undefined;
-    const position = this.#flusher.end(kind, replica.replicaId, entries[start]!.index, count, 0, bodyChecksum);
+    if (slotBytes > 0) {
+      const slots = bytes.subarray(payloadAt, payloadAt + slotBytes).fill(0);
+      fillSlots(words, payloadPlace(0, payloadsAt, payloadLength), payloadLength);
+      if (bodyChecksum !== undefined) bodyChecksum = crc32c(slots, bodyChecksum >>> 0);
+    }
+    const flags = slotBytes > 0 ? ENTRIES_FLAG.slots : 0;
+    const position = this.#flusher.end(kind, replica.replicaId, entries[start]!.index, count, flags, bodyChecksum);
+    const { segment } = this.#flusher;
+    if (slotBytes > 0 && segment.keptId !== undefined) segment.slotsFrom = Math.min(segment.slotsFrom, position);
     for (let i = start; i < end; i++) {
       const entry = entries[i]!;
       const size = payloadBytes(entry);

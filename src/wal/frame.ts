@@ -12,6 +12,7 @@ import { assert } from '../std/assert.ts';
 import { logIndex, replicaId, term } from '../std/brands.ts';
 import { crc32c } from '../std/crc32c.ts';
 import { crc32cShifted } from '../std/crc32c-combine.ts';
+import { slotBytesFor } from '../std/kept-place.ts';
 import { readU53, viewOf, writeU53 } from './layout.ts';
 import type { Checkpoint, Entry, EntryKind, HardState } from './replica-storage.ts';
 
@@ -43,6 +44,9 @@ export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];
 export const FRAME_KIND_MAX = FRAME_KIND.committed;
 
 export const CHECKPOINT_FLAG = { resetLog: 1 } as const;
+
+/** With `slots`, the frame has one entry, and the slots of std/kept-place.ts follow its payload. */
+export const ENTRIES_FLAG = { slots: 1 } as const;
 
 export interface FrameHeader {
   readonly kind: number;
@@ -171,7 +175,7 @@ export function forEachEntry(
     payloadEnd += payloadBytes;
     visit(frame.index + i, readU53(view, headerAt), view.getUint8(headerAt + 16), payloadBytes);
   }
-  assert(payloadEnd === bodyAt + frame.bodyLength, 'The entries of a frame fill its body');
+  assert(fillsBody(frame, payloadEnd - bodyAt), 'The entries of a frame fill its body');
 }
 
 /** The entries of a frame at `at` of `bytes`, their payloads views of it. Undefined if the lengths disagree. */
@@ -194,7 +198,12 @@ export function decodeEntries(bytes: Uint8Array, view: DataView, frame: FrameHea
     });
     payloadAt = payloadEnd;
   }
-  return payloadAt === end ? entries : undefined;
+  return fillsBody(frame, payloadAt - bodyAt) ? entries : undefined;
+}
+
+function fillsBody({ flags, bodyLength }: FrameHeader, entriesBytes: number): boolean {
+  const slotBytes = (flags & ENTRIES_FLAG.slots) === 0 ? 0 : slotBytesFor(entriesBytes - entriesBodyBytes(1, 0));
+  return entriesBytes + slotBytes === bodyLength;
 }
 
 export const HARD_STATE_BYTES = 16;

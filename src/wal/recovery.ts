@@ -227,12 +227,13 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
     } else {
       if (Buffer.compare(header.storeId, storeId) !== 0)
         throw new Error(`${file.path} belongs to another data directory`);
+      const flushes = header.keptId === undefined ? file : await files.follow(file, header.keptId);
       found.push({
-        file,
+        file: flushes,
         sequence: header.sequence,
         sizeBytes: header.sizeBytes,
         continues: header.continues,
-        cut: sizeBytes < header.sizeBytes,
+        cut: (flushes === file ? sizeBytes : await flushes.size()) < header.sizeBytes,
       });
     }
   }

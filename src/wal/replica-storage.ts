@@ -7,6 +7,7 @@
  */
 import type { LogIndex, Lsn, ReplicaId, Term } from '../std/brands.ts';
 import type { Histogram } from '../std/histogram.ts';
+import type { KeptPlace } from '../std/kept-place.ts';
 
 /** The WAL does not interpret entries, except that recovery lists the configurations. */
 export const ENTRY_KIND = {
@@ -151,6 +152,8 @@ export interface ReplicaStorage {
     to: LogIndex,
     maxBytes: number,
   ): readonly Entry[] | Promise<readonly Entry[]>;
+  /** Where the payload of a flushed entry lies, if that is in a kept segment and can be read there by itself. */
+  keptPlace(replicaId: ReplicaId, index: LogIndex): KeptPlace | undefined;
   /** Drops the entries up to `index` from the cache. They stay in the log. */
   evictEntries(replicaId: ReplicaId, index: LogIndex): void;
 

@@ -19,6 +19,7 @@ export interface SegmentAllocatorOptions {
   readonly storeId: Uint8Array;
   readonly segmentsMax: number;
   readonly log: Log;
+  readonly wantsKept: () => boolean;
   /** Requests the oldest segment. With `mayGrow`, `grow` means that it is mostly live and a new file is better. */
   readonly onNeed: (mayGrow: boolean) => 'wait' | 'grow';
   readonly onCreationFailure: (error: Error) => void;
@@ -32,6 +33,7 @@ export class SegmentAllocator {
   /** The previous preparation. They run one at a time, because they share files, the header buffer and `#wake`. */
   #before: Promise<unknown> = Promise.resolve();
   #preparing = 0;
+  #ready: { readonly sequence: number; readonly file: DiskFile } | undefined;
   #wanted = 0;
   #wake: (() => void) | undefined;
   #later: TimerHandle | undefined;
@@ -57,14 +59,20 @@ export class SegmentAllocator {
     return this.busy && this.#prepared?.sequence === this.#wanted;
   }
 
+  /** Whether segment `sequence` can be taken without waiting. */
+  isReady(sequence: number): boolean {
+    return this.#ready?.sequence === sequence;
+  }
+
   /** The file of segment `sequence`, its header durable. Begins to prepare the one after it. */
-  take(sequence: number): Promise<DiskFile> {
+  take(sequence: number): DiskFile | Promise<DiskFile> {
     this.#wanted = sequence;
     // Record it as prepared, or the previous preparation would start this one a second time when it finishes.
     if (this.#prepared?.sequence !== sequence) this.#prepared = { sequence, file: this.#prepare(sequence) };
     const { file } = this.#prepared;
     this.#wake?.();
-    return this.#taken(file);
+    const taken = this.#taken(file);
+    return this.#ready?.sequence === sequence ? this.#ready.file : taken;
   }
 
   #taken(file: Promise<DiskFile>): Promise<DiskFile> {
@@ -113,10 +121,12 @@ export class SegmentAllocator {
   }
 
   #prepare(sequence: number): Promise<DiskFile> {
-    const { files, storeId } = this.#options;
+    const { files, storeId, wantsKept } = this.#options;
     return this.#inTurn(async () => {
       await this.#obtainFree(sequence);
-      return files.begin({ storeId, sequence, continues: undefined });
+      const file = await files.begin({ storeId, sequence, continues: undefined }, wantsKept());
+      this.#ready = { sequence, file };
+      return file;
     });
   }
 

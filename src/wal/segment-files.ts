@@ -4,8 +4,10 @@
  */
 import { assert } from '../std/assert.ts';
 import { type Disk, type DiskFile, ifThereIsSpace } from '../std/disk.ts';
-import { BLOCK_BYTES } from './layout.ts';
+import { KeptSegmentFile, type SegmentKeeper } from './kept-segment.ts';
+import { BLOCK_BYTES, SEGMENT_DATA_POSITION, wordsOf } from './layout.ts';
 import { encodeSegmentHeader, type SegmentHeader } from './segment.ts';
+import { Stamps } from './stamp.ts';
 
 export const SEGMENT_SUFFIX = '.wal';
 export const UNFINISHED_SUFFIX = '.new';
@@ -23,14 +25,18 @@ export class SegmentFiles {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #segmentBytes: number;
+  readonly #keeper: SegmentKeeper | undefined;
   readonly #headerBlock: Uint8Array;
+  /** The files that were zeroed since {@link markForWipe}. Undefined before its first call. */
+  #wiped: WeakSet<DiskFile> | undefined;
   #zeros: Uint8Array | undefined;
   #nextNumber = 1;
   readonly #free: DiskFile[] = [];
   #count = 0;
   #totalBytes = 0;
 
-  constructor(disk: Disk, directory: string, segmentBytes: number) {
+  constructor(disk: Disk, directory: string, segmentBytes: number, keeper?: SegmentKeeper) {
+    this.#keeper = keeper;
     this.#disk = disk;
     this.#directory = directory;
     this.#segmentBytes = segmentBytes;
@@ -73,17 +79,32 @@ export class SegmentFiles {
     return files;
   }
 
+  /** The file with the flushes of a kept segment. If that is missing, the stamps in the ring's file show the loss. */
+  async follow(ring: DiskFile, keptId: number): Promise<DiskFile> {
+    return (this.#keeper && (await KeptSegmentFile.open(this.#keeper, keptId, ring))) ?? ring;
+  }
+
+  /** Has each file zeroed before its next use. */
+  markForWipe(): void {
+    this.#wiped = new WeakSet();
+  }
+
   /** Frees a file for reuse, or deletes it if it does not have the usual size. */
   async giveBack(file: DiskFile, sizeBytes: number): Promise<void> {
-    if (sizeBytes === this.#segmentBytes) this.#free.push(file);
+    if (file instanceof KeptSegmentFile) {
+      const ring = await this.#release(file);
+      await this.giveBack(ring, await ring.size());
+    } else if (sizeBytes === this.#segmentBytes) this.#free.push(file);
     else await this.discard(file);
   }
 
   /** Deletes a file durably. Files are deleted one by one in sequence order, so a power loss leaves no gap. */
   async discard(file: DiskFile): Promise<void> {
-    await this.#forget(file);
-    await this.#disk.removeFile(file.path);
+    const ring = file instanceof KeptSegmentFile ? file.ring : file;
+    await this.#forget(ring, file instanceof KeptSegmentFile ? file.ringBytes : await ring.size());
+    await this.#disk.removeFile(ring.path);
     await this.#disk.syncDirectory(this.#directory);
+    if (file instanceof KeptSegmentFile) await file.release();
   }
 
   async discardFree(): Promise<void> {
@@ -93,7 +114,8 @@ export class SegmentFiles {
 
   /** Sets a corrupt segment aside for inspection. */
   async putAside(file: DiskFile, sequence: number): Promise<void> {
-    await this.#forget(file);
+    if (file instanceof KeptSegmentFile) return this.putAside(await this.#release(file), sequence);
+    await this.#forget(file, await file.size());
     const directory = this.#path('damaged');
     if (!(await ifThereIsSpace(() => this.#disk.makeDirectory(directory, { failsWithoutSpace: true })))) {
       await this.#disk.removeFile(file.path);
@@ -119,7 +141,9 @@ export class SegmentFiles {
 
   /** Makes one more zero-filled file, durably, and adds it to the free ones. */
   async create(): Promise<void> {
-    this.#free.push(await this.#make(this.#segmentBytes));
+    const file = await this.#make(this.#segmentBytes);
+    this.#wiped?.add(file);
+    this.#free.push(file);
   }
 
   async #make(sizeBytes: number): Promise<DiskFile> {
@@ -140,10 +164,35 @@ export class SegmentFiles {
   }
 
   /** Starts a segment in the oldest free file. Resolves when its header is durable. */
-  begin(header: Omit<SegmentHeader, 'sizeBytes'>): Promise<DiskFile> {
+  async begin(header: Omit<SegmentHeader, 'sizeBytes'>, isKept = false): Promise<DiskFile> {
     const file = this.#free.shift();
     assert(file !== undefined, 'A free segment file is needed');
-    return this.#begin(file, { ...header, sizeBytes: this.#segmentBytes });
+    const sizeBytes = this.#segmentBytes;
+    if (this.#wiped?.has(file) === false) await this.#wipe(file);
+    const keptId = isKept ? await this.#keeper?.create(sizeBytes) : undefined;
+    if (keptId === undefined) return this.#begin(file, { ...header, sizeBytes });
+    await this.#begin(file, { ...header, sizeBytes, keptId });
+    // If the header is destroyed, these stamps show that the file belongs to this segment and not to an old one.
+    new Stamps(header.storeId).stampAll(wordsOf(this.#headerBlock.fill(0)), header.sequence, 1);
+    await file.write(SEGMENT_DATA_POSITION, [this.#headerBlock]);
+    await file.sync();
+    const kept = await this.follow(file, keptId);
+    assert(kept !== file, 'A kept file is missing right after its creation');
+    return kept;
+  }
+
+  /** The header stays, because recovery would take a torn remainder without one for corruption. */
+  async #wipe(file: DiskFile): Promise<void> {
+    await this.#writeZeros(file, SEGMENT_DATA_POSITION, this.#segmentBytes);
+    this.#wiped?.add(file);
+  }
+
+  /** Returns the ring's file. */
+  async #release(file: KeptSegmentFile): Promise<DiskFile> {
+    const lentBytes = file.ringBytes - (await file.ring.size());
+    this.#totalBytes -= lentBytes;
+    await file.release();
+    return file.ring;
   }
 
   /** Starts a segment of an unusual size. Its file is deleted when it is given back. */
@@ -165,19 +214,18 @@ export class SegmentFiles {
 
   async #fill(path: string, sizeBytes: number): Promise<void> {
     const file = await this.#disk.openFile(path, { create: true, direct: true, failsWithoutSpace: true });
-    try {
-      this.#zeros ??= this.#disk.allocateAligned(Math.min(FILL_BYTES, this.#segmentBytes));
-      for (let at = 0; at < sizeBytes; at += this.#zeros.length) {
-        await file.write(at, [this.#zeros.subarray(0, Math.min(this.#zeros.length, sizeBytes - at))]);
-      }
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await this.#writeZeros(file, 0, sizeBytes).finally(() => file.close());
   }
 
-  async #forget(file: DiskFile): Promise<void> {
-    const sizeBytes = await file.size();
+  async #writeZeros(file: DiskFile, from: number, to: number): Promise<void> {
+    this.#zeros ??= this.#disk.allocateAligned(Math.min(FILL_BYTES, this.#segmentBytes));
+    for (let at = from; at < to; at += this.#zeros.length) {
+      await file.write(at, [this.#zeros.subarray(0, Math.min(this.#zeros.length, to - at))]);
+    }
+    await file.sync();
+  }
+
+  async #forget(file: DiskFile, sizeBytes: number): Promise<void> {
     this.#count--;
     this.#totalBytes -= sizeBytes;
     await file.close();

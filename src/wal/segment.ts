@@ -3,19 +3,22 @@
  * first flush:
  *
  *     u32 checksum, u32 magic, u16 version, u16 kind, u32 sequence, 16 bytes store id,
- *     u32 size in blocks, u32 continues sequence, u32 continues position
+ *     u32 size in blocks, u32 continues sequence, u32 continues position, u64 kept id
  *
- * The last two are set only if a recovery started the segment. The continued segment may not have been synced from that
- * position onwards, so this one repeats that part.
+ * `continues` is set only if a recovery started the segment. The continued segment may not have been synced from that
+ * position onwards, so this one repeats that part. Only a kept segment (kept-segment.ts) has an id, and version 2.
  */
 
 import { crc32c } from '../std/crc32c.ts';
 import type { DiskFile } from '../std/disk.ts';
-import { BLOCK_BYTES, FORMAT_VERSION, SECTOR_BYTES, viewOf } from './layout.ts';
+import { KeptSegmentFile } from './kept-segment.ts';
+import { BLOCK_BYTES, FORMAT_VERSION, readU53, SECTOR_BYTES, viewOf, writeU53 } from './layout.ts';
 import type { LiveBytes, ReplicaLog } from './replica-log.ts';
 
 const MAGIC = 0x53574c46; // "FLWS"
 const STORE_ID_AT = 16;
+const KEPT_VERSION = 2;
+const KEPT_ID_AT = 44;
 export const STORE_ID_BYTES = 16;
 
 export interface SegmentHeader {
@@ -24,19 +27,21 @@ export interface SegmentHeader {
   readonly sizeBytes: number;
   /** Set in a segment that a recovery began, see above. */
   readonly continues: { readonly sequence: number; readonly position: number } | undefined;
+  readonly keptId?: number;
 }
 
 export function encodeSegmentHeader(block: Uint8Array, header: SegmentHeader): void {
   const view = viewOf(block);
   block.fill(0, 0, BLOCK_BYTES);
   view.setUint32(4, MAGIC, true);
-  view.setUint16(8, FORMAT_VERSION, true);
+  view.setUint16(8, header.keptId === undefined ? FORMAT_VERSION : KEPT_VERSION, true);
   view.setUint16(10, header.continues === undefined ? 0 : 1, true);
   view.setUint32(12, header.sequence, true);
   block.set(header.storeId, STORE_ID_AT);
   view.setUint32(32, header.sizeBytes / BLOCK_BYTES, true);
   view.setUint32(36, header.continues?.sequence ?? 0, true);
   view.setUint32(40, header.continues?.position ?? 0, true);
+  writeU53(view, KEPT_ID_AT, header.keptId ?? 0);
   view.setUint32(0, crc32c(block.subarray(4, SECTOR_BYTES)), true);
 }
 
@@ -48,8 +53,8 @@ export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | 'blank' 
   const view = viewOf(sector);
   if (view.getUint32(4, true) !== MAGIC || crc32c(sector.subarray(4)) !== view.getUint32(0, true)) return 'damaged';
   const version = view.getUint16(8, true);
-  if (version !== FORMAT_VERSION)
-    throw new Error(`The WAL was written in format ${version}, this broker knows ${FORMAT_VERSION}`);
+  if (version !== FORMAT_VERSION && version !== KEPT_VERSION)
+    throw new Error(`The WAL was written in format ${version}, this broker knows ${KEPT_VERSION}`);
   return {
     storeId: sector.slice(STORE_ID_AT, STORE_ID_AT + STORE_ID_BYTES),
     sequence: view.getUint32(12, true),
@@ -58,6 +63,7 @@ export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | 'blank' 
       view.getUint16(10, true) === 1
         ? { sequence: view.getUint32(36, true), position: view.getUint32(40, true) }
         : undefined,
+    ...(version === KEPT_VERSION ? { keptId: readU53(view, KEPT_ID_AT) } : {}),
   };
 }
 
@@ -80,6 +86,8 @@ export class Segment {
 
   /** The LSN that completes this segment's table. Once it is flushed, recovery can start at this segment. */
   tableEndLsn = 0;
+  /** From this position on, each large entry has a frame of its own, with slots. Only this process can know that. */
+  slotsFrom = Number.POSITIVE_INFINITY;
 
   constructor(sequence: number, sizeBytes: number, file: DiskFile | Promise<DiskFile>) {
     this.sequence = sequence;
@@ -92,6 +100,11 @@ export class Segment {
     });
     // The flush that needs the segment reports the failure.
     this.ready.catch(() => undefined);
+  }
+
+  /** Undefined if it is not kept, and until its file is ready. */
+  get keptId(): number | undefined {
+    return this.file instanceof KeptSegmentFile ? this.file.keptId : undefined;
   }
 }
 

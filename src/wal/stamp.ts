@@ -49,6 +49,14 @@ export class Stamps {
     return this.#lastSecondWord;
   }
 
+  /** Stamps all sectors of `words` as the flush that begins in `block` would. */
+  stampAll(words: Uint32Array, sequence: number, block: number): void {
+    for (let at = STAMP_WORD; at < words.length; at += SECTOR_WORDS) {
+      words[at] = sequence;
+      words[at + 1] = this.secondWord(sequence, block);
+    }
+  }
+
   /** Classifies the sector at word `at`, relative to the flush at `position` of segment `sequence`. */
   classify(words: Uint32Array, at: number, sequence: number, position: number): SectorState {
     const first = words[at + STAMP_WORD]!;

@@ -8,12 +8,14 @@ import { type LogIndex, type Lsn, logIndex, type ReplicaId, type Term } from '..
 import type { Disk } from '../std/disk.ts';
 import type { Clock, Timers } from '../std/environment.ts';
 import { Histogram, SIZE_BOUNDS_BYTES } from '../std/histogram.ts';
+import type { KeptPlace } from '../std/kept-place.ts';
 import { type Log, SILENT_LOG } from '../std/log.ts';
 import { EntryCache } from './entry-cache.ts';
 import { Flusher } from './flusher.ts';
 import { CHECKPOINT_FLAG, FRAME_KIND, type FrameKind, HARD_STATE_BYTES, writeHardState } from './frame.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
+import type { SegmentKeeper } from './kept-segment.ts';
 import { BLOCK_BYTES, SEGMENT_BYTES_MAX, writeU53 } from './layout.ts';
 import { obtainSegmentFile } from './obtain-segment-file.ts';
 import { Reclaimer } from './reclaimer.ts';
@@ -34,6 +36,7 @@ import { SegmentAllocator } from './segment-allocator.ts';
 import { SegmentFiles } from './segment-files.ts';
 import { SegmentMemory } from './segment-memory.ts';
 import { SegmentSize } from './segment-size.ts';
+import { SegmentTurns, type TurnTimes } from './segment-turns.ts';
 import { Stamps } from './stamp.ts';
 import { type EncodedTable, encodeTable } from './table-row.ts';
 import { takeUnflushedEntries, type UnflushedEntries } from './unflushed-entries.ts';
@@ -71,6 +74,8 @@ export interface WalOptions {
   readonly otherStallMs?: (() => number) | undefined;
   /** Gets the last LSN of an intact WAL (0 if empty) before anything is appended. May throw to reject the WAL. */
   readonly check?: (lastLsn: number) => void;
+  /** Without it, no segment is kept, and a segment ends only when it is full. */
+  readonly keeping?: TurnTimes & { readonly keeper: SegmentKeeper };
 }
 
 /** All replicas of a broker in one segmented log. Made by {@link Wal.open}. */
@@ -94,6 +99,7 @@ export class Wal implements ReplicaStorage {
   readonly #reader: FrameReader;
   readonly #reclaimer: Reclaimer;
   readonly #allocator: SegmentAllocator;
+  readonly #turns: SegmentTurns | undefined;
   readonly #files: SegmentFiles;
   readonly #chain: SegmentChain;
   readonly #segmentBytes: number;
@@ -118,7 +124,7 @@ export class Wal implements ReplicaStorage {
     );
     const log = options.log ?? SILENT_LOG;
     const stamps = new Stamps(options.storeId);
-    const files = new SegmentFiles(options.disk, options.directory, segmentBytes);
+    const files = new SegmentFiles(options.disk, options.directory, segmentBytes, options.keeping?.keeper);
     const memory = new SegmentMemory(options.disk);
     const recovery = await recover({ files, storeId: options.storeId, stamps, log, memory });
     if (recovery.storeDamage === undefined) options.check?.(recovery.nextLsn - 1);
@@ -189,6 +195,7 @@ export class Wal implements ReplicaStorage {
       storeId: options.storeId,
       segmentsMax,
       log,
+      wantsKept: () => this.#turns?.wantsKept === true,
       onNeed: (mayGrow) => this.#reclaimer.need(mayGrow),
       onCreationFailure: () => {
         this.stats.segmentCreationFailures++;
@@ -218,12 +225,18 @@ export class Wal implements ReplicaStorage {
       onRolled: (segment) => {
         this.#writer.table(segment, this.#table);
         this.#reclaimer.rolled();
+        this.#turns?.rolled();
       },
       oldestSequence: () => chain.oldest!.sequence,
       onFlushed: () => this.#flushed(),
       onFailure: (error) => this.#fail(error),
     });
-    this.#writer = new FrameWriter(this.#flusher, segmentBytes);
+    this.#writer = new FrameWriter(
+      this.#flusher,
+      segmentBytes,
+      options.keeping?.keeper.entryBytesMin ?? Number.POSITIVE_INFINITY,
+    );
+    this.#turns = options.keeping && this.#createTurns({ ...options, ...options.keeping }, segmentsMax);
     this.#reader = new FrameReader(
       chain,
       stamps,
@@ -251,6 +264,25 @@ export class Wal implements ReplicaStorage {
       onFailure: (error) => this.#fail(error),
     });
     this.#updateStats();
+  }
+
+  #createTurns(options: WalOptions & NonNullable<WalOptions['keeping']>, segmentsMax: number): SegmentTurns {
+    const { stats } = this;
+    return new SegmentTurns({
+      ...options,
+      segmentsMax,
+      totals: () => ({
+        flushedBytes: stats.flushedBytes,
+        flushMs: stats.flushMsTotal,
+        largeBytes: this.#writer.largeBytes,
+      }),
+      isRingWhole: () => this.#files.total >= segmentsMax,
+      isKept: () => this.#flusher.segment.keptId !== undefined,
+      tryRoll: () => {
+        if (this.#allocator.isReady(this.#flusher.segment.sequence + 1)) this.#flusher.rollEarly();
+      },
+      markForWipe: () => this.#files.markForWipe(),
+    });
   }
 
   get appendedLsn(): Lsn {
@@ -397,6 +429,14 @@ export class Wal implements ReplicaStorage {
     return this.#reader.read(replica, from, end, maxBytes);
   }
 
+  keptPlace(replicaId: ReplicaId, index: LogIndex): KeptPlace | undefined {
+    const replica = this.#get(replicaId);
+    // A moved entry has its new location before its bytes are there.
+    if (this.#movedLsn > this.flushedLsn) return undefined;
+    const segment = this.#chain.get(replica.sequenceAt(index));
+    return segment && this.#writer.keptPlace(segment, replica.positionAt(index), replica.payloadBytesAt(index));
+  }
+
   evictEntries(replicaId: ReplicaId, index: LogIndex): void {
     this.#cache.evict(replicaId, index, this.flushedLsn);
   }
@@ -442,6 +482,7 @@ export class Wal implements ReplicaStorage {
     if (this.#closed) return;
     this.#closed = true;
     this.#reclaimer.stop();
+    this.#turns?.stop();
     await this.#flusher.close();
     await this.#allocator.close();
     await this.#files.close();
@@ -484,6 +525,7 @@ export class Wal implements ReplicaStorage {
     this.onFailure = onFailure;
     if (segment.sizeBytes < this.#segmentBytes) this.#allocator.prepareLater(segment.sequence + 1);
     else this.#allocator.prepare(segment.sequence + 1);
+    this.#turns?.start();
   }
 
   #flushed(): void {
@@ -499,6 +541,7 @@ export class Wal implements ReplicaStorage {
     this.#closed = true;
     this.#flusher.abandon();
     this.#reclaimer.stop();
+    this.#turns?.stop();
     this.onFailure(error);
   }
 

@@ -18,6 +18,7 @@ import { HOST_CANARIES } from './host-canaries.ts';
 import { JOB_ID_CANARIES } from './job-id-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { KEPT_JOB_CANARIES } from './kept-job-canaries.ts';
+import { KEPT_SEGMENT_CANARIES } from './kept-segment-canaries.ts';
 import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
 import { LEASE_CANARIES } from './lease-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
@@ -420,7 +421,7 @@ export const CANARIES: readonly Canary[] = [
     bug: 'A recreated topic finds the files of the one before (KAFKA-14616, ra)',
     harness: 'story',
     story: 'recreatedTopic',
-    file: 'src/broker/partition/log/log-files.ts',
+    file: 'src/broker/partition/log/replica-directory.ts',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: it is source text
     find: '-${partition}.${replicaId}`;',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: it is source text
@@ -1883,5 +1884,6 @@ export const CANARIES: readonly Canary[] = [
   ...LARGE_DATA_CANARIES,
   ...LIST_CANARIES,
   ...VOLUME_CANARIES,
+  ...KEPT_SEGMENT_CANARIES,
   ...FLOOR_CANARIES,
 ];

@@ -242,7 +242,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
   try {
     await cluster.stopAll();
     phases.ended('stop brokers');
-    comparison = compareReplicas(
+    comparison = await compareReplicas(
       TOPIC,
       cluster.ids.map((broker) => ({ broker, dataDirectory: cluster.dataDirectory(broker) })),
     );

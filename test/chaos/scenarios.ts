@@ -53,6 +53,7 @@ import {
   startTwice,
 } from './nemesis/process-faults.ts';
 import { killWorkersAndBrokers } from './nemesis/queue-faults.ts';
+import { losePowerWhenSaturated } from './nemesis/saturation.ts';
 import { disturbSharedProducer } from './nemesis/shared-producer-faults.ts';
 import { changeMembership, churnTopics, deleteRecords } from './nemesis/topic-faults.ts';
 import { killAtSteps } from './nemesis/transaction-faults.ts';
@@ -373,6 +374,18 @@ export const SCENARIOS: readonly Scenario[] = [
     proves: 'Power loss on one, some or all brokers drops or tears unflushed writes, but no acknowledged record',
     act: losePower,
     ...power,
+  },
+  {
+    name: 'power-loss-saturated',
+    proves: 'Power loss while large batches stay in kept WAL segments, and while their holes are filled',
+    act: losePowerWhenSaturated,
+    ...smallFiles,
+    ...power,
+    properties: {
+      ...smallFiles.properties,
+      'log.segment.bytes': `${1 << 24}`,
+      'log.retention.check.interval.ms': '500',
+    },
   },
   {
     name: 'power-loss-small-files',

@@ -3,12 +3,12 @@
  * After a restart, checkpoint or snapshot, the log is read back and shown to the oracle.
  */
 
-import { PARTITIONS_DIRECTORY } from '../../src/broker/partition/log/log-files.ts';
 import { PartitionDamageError } from '../../src/broker/partition/log/partition-damage-error.ts';
 import {
   createPartitionResources,
   type PartitionResources,
 } from '../../src/broker/partition/log/partition-resources.ts';
+import { PARTITIONS_DIRECTORY } from '../../src/broker/partition/log/replica-directory.ts';
 import type { SegmentedLog } from '../../src/broker/partition/log/segmented-log.ts';
 import { encodeBatchesHeader } from '../../src/broker/partition/partition-command.ts';
 import { PartitionStateMachine } from '../../src/broker/partition/partition-state-machine.ts';

@@ -134,6 +134,13 @@ function setUp(limits: readonly LimitMeter[] = []) {
     isReady: () => !disk.refusesProduce,
     isDiskFull: (broker) => broker === 2,
     producerBudget: { count: 12 },
+    collector: {
+      batchBytes: 900,
+      keptBytes: 800,
+      deadBytes: 70,
+      overdueBytes: 6,
+      totals: { collectedBytes: 50, filledBytes: 4 },
+    },
     cleaner: () => ({ metrics: { runs: 2, readBytes: 90, removedBytes: 40 }, behindMs: 2_500, waitingForRoom: [] }),
     scrub: () => ({
       metrics: {
@@ -347,6 +354,9 @@ describe('createMetricsRegistry()', () => {
   test('reports compaction work and lag', async () => {
     const { value } = setUp();
     expect(await value('producer_states')).toBe(12);
+    expect(await value('kept_batch_bytes_total')).toBe(900);
+    expect(await value('kept_dead_bytes')).toBe(70);
+    expect(await value('kept_collected_bytes_total')).toBe(50);
     expect(await value('log_cleaner_runs_total')).toBe(2);
     expect(await value('log_cleaner_read_bytes_total')).toBe(90);
     expect(await value('log_cleaner_removed_bytes_total')).toBe(40);

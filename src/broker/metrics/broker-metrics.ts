@@ -7,6 +7,7 @@ import { registerClusterMetrics } from './register-cluster-metrics.ts';
 import { registerCompactionMetrics } from './register-compaction-metrics.ts';
 import { registerFetchMetrics } from './register-fetch-metrics.ts';
 import { registerGatewayMetrics } from './register-gateway-metrics.ts';
+import { registerKeptMetrics } from './register-kept-metrics.ts';
 import { registerLimitMetrics } from './register-limit-metrics.ts';
 import { registerListenerMetrics } from './register-listener-metrics.ts';
 import { registerPartitionMetrics } from './register-partition-metrics.ts';
@@ -31,6 +32,7 @@ export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources
   Security: registerSecurityMetrics,
   'Raft groups': registerRaft,
   'Write-ahead log': registerWal,
+  'Kept WAL segments': registerKeptMetrics,
   Scrub: registerScrub,
   'kafkajs gateway': registerGatewayMetrics,
   'Compacted topics': registerCompactionMetrics,

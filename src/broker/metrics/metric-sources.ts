@@ -15,6 +15,7 @@ import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { LimitMeter } from '../limits/limit-meter.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { BlockedRetention } from '../partition/future-timestamps.ts';
+import type { Collector } from '../partition/kept/collector.ts';
 import type { ProducerBudget } from '../partition/producers/producer-budget.ts';
 import type { Recompressor } from '../partition/recompression/recompressor.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
@@ -163,6 +164,7 @@ export interface MetricSources extends ProcessSources {
   blockedRetention?(): Iterable<BlockedRetention>;
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;
+  readonly collector: Pick<Collector, 'batchBytes' | 'keptBytes' | 'deadBytes' | 'overdueBytes' | 'totals'>;
   readonly producerBudget?: Pick<ProducerBudget, 'count'> | undefined;
   readonly recompressor?: Pick<Recompressor, 'metrics' | 'waitingBytes' | 'behindMs' | 'recentFailure'> | undefined;
   /** The values in this broker's properties file. */

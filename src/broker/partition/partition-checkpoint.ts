@@ -14,6 +14,8 @@
  *    15  version int8 (4) | length int32 | shares/partition-shares.ts
  *    17  version int8 (6) | expired offset int64
  *    17  version int8 (7) | length int32 | jobs/partition-jobs.ts
+ *    18  version int8 (8) | end of the restored records int64 | first offset that the restore aborted int64
+ *    18  version int8 (9) | count int32 × (segment number int32, rows int32, first kept id int64, last kept id int64)
  *     5  tier/tier-state.ts
  *
  * An idle partition's state takes a few hundred bytes and is inline. A large state is a file next to the segments.
@@ -42,6 +44,7 @@ const SHARES_VERSION = 4;
 const EXPIRED_VERSION = 6;
 const JOBS_VERSION = 7;
 const RESTORED_VERSION = 8;
+const HOLES_VERSION = 9;
 const NO_BYTES = new Uint8Array(0);
 /** The largest state stored inside a WAL frame. */
 const INLINE_BYTES_MAX = 2048;
@@ -180,7 +183,8 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
   const { exportedOffset, compaction, transactions, shares, jobs, tier, expiredTo, restoredEnd } = state;
   const isCompacted = compaction.to > 0;
   const hasSections = transactions.length > 0 || shares.length > 0 || jobs !== undefined || restoredEnd !== undefined;
-  const hasMore = isCompacted || hasSections || !tier.isNone || expiredTo !== undefined;
+  const hasHoles = state.segments.some(({ holes }) => holes !== undefined);
+  const hasMore = isCompacted || hasSections || hasHoles || !tier.isNone || expiredTo !== undefined;
   if (exportedOffset !== undefined || hasMore) writer.int64(exportedOffset ?? NOT_EXPORTED);
   if (isCompacted) writeCompacted(writer, state);
   writeSection(writer, TRANSACTIONS_VERSION, [transactions]);
@@ -195,6 +199,7 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     writer.int64(restoredEnd.offset);
     writer.int64(restoredEnd.abortedFrom);
   }
+  if (hasHoles) writeHoles(writer, state.segments);
   if (!tier.isNone) writer.raw(tier.encode());
   return Buffer.concat(writer.finish());
 }
@@ -221,6 +226,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
   const expired = nextVersion() === EXPIRED_VERSION ? readExpired(reader) : {};
   const jobs = nextVersion() === JOBS_VERSION ? { jobs: [readSection(reader)] } : {};
   const restored = nextVersion() === RESTORED_VERSION ? readRestored(reader) : {};
+  if (nextVersion() === HOLES_VERSION) readHoles(reader, segments);
   const tier = reader.remaining > 0 ? TierState.decode(reader.view(reader.remaining)) : TierState.NONE;
   return {
     logStartOffset,
@@ -276,6 +282,29 @@ function readExpired(reader: ByteReader): Pick<PartitionState, 'expiredTo'> {
 function readRestored(reader: ByteReader): Pick<PartitionState, 'restoredEnd'> {
   reader.int8();
   return { restoredEnd: { offset: reader.int64(), abortedFrom: reader.int64() } };
+}
+
+function writeHoles(writer: ByteWriter, segments: readonly SegmentDescription[]): void {
+  const maps = segments.flatMap(({ holes }, number) => (holes === undefined ? [] : { ...holes, number }));
+  writer.int8(HOLES_VERSION);
+  writer.int32(maps.length);
+  for (const { number, rows, firstId, lastId } of maps) {
+    writer.int32(number);
+    writer.int32(rows);
+    writer.int64(firstId);
+    writer.int64(lastId);
+  }
+}
+
+/** Sets `holes` in `segments`. */
+function readHoles(reader: ByteReader, segments: SegmentDescription[]): void {
+  reader.int8();
+  for (let left = reader.int32(); left > 0; left--) {
+    const number = reader.int32();
+    const segment = segments[number];
+    assert(segment !== undefined, `A partition state has no segment ${number}`);
+    segments[number] = { ...segment, holes: { rows: reader.int32(), firstId: reader.int64(), lastId: reader.int64() } };
+  }
 }
 
 function writeSection(writer: ByteWriter, version: number, pieces: readonly Uint8Array[]): void {

@@ -16,8 +16,9 @@ import type {
 } from '../../raft/state-machine.ts';
 import { assert, violated } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../std/brands.ts';
+import { type KeptPlace, placeAfter } from '../../std/kept-place.ts';
 import { eraOf } from '../../std/term-era.ts';
-import type { BatchesInPieces, BatchIds } from './batches-command.ts';
+import type { BatchesCommand, BatchesInPieces, BatchIds } from './batches-command.ts';
 import type { CleaningTask } from './compaction/clean-log.ts';
 import { type CompactionState, NOT_COMPACTED, withCompaction, withDropped } from './compaction/compaction-state.ts';
 import {
@@ -34,11 +35,11 @@ import { JobProgress } from './jobs/job-progress.ts';
 import { PartitionJobs } from './jobs/partition-jobs.ts';
 import { CountingLog } from './log/counting-log.ts';
 import { EpochTable } from './log/epoch-table.ts';
-import { replicaDirectory } from './log/log-files.ts';
 import { LogSegment } from './log/log-segment.ts';
 import { PartitionDamageError } from './log/partition-damage-error.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import { type EarlierRecords, prependRecords } from './log/prepend-records.ts';
+import { replicaDirectory } from './log/replica-directory.ts';
 import { type LogCut, type LogSettings, SegmentedLog } from './log/segmented-log.ts';
 import {
   storedBaseSequence,
@@ -333,9 +334,10 @@ export class PartitionStateMachine implements StateMachine {
     this.#term = entry.term;
     const { pieces } = entry;
     const command = (pieces && decodeBatchesInPieces(pieces)) ?? decodePartitionCommand(entry.payload);
-    this.#bytesSinceCheckpoint += pieces === undefined ? entry.payload.length : bytesOf(pieces);
+    const sizeBytes = pieces === undefined ? entry.payload.length : bytesOf(pieces);
+    this.#bytesSinceCheckpoint += sizeBytes;
     this.#timeMs = Math.max(this.#timeMs, command.timeMs);
-    const result = this.#applyCommand(command, entry.term);
+    const result = this.#applyCommand(command, entry.term, this.#placeOfBatches(entry, sizeBytes, command));
     this.incoming.didApply();
     this.onApplied();
     return result;
@@ -481,7 +483,8 @@ export class PartitionStateMachine implements StateMachine {
     const { log } = this;
     const cut = { startOffset: log.startOffset, endOffset: log.endOffset, epochs: log.epochs.rows.slice() };
     // A restore uses only their sizes, to estimate the partition's size after compaction.
-    const segments = this.#compaction.to === 0 ? [] : log.segments.map((segment) => segment.describe());
+    const segments =
+      this.#compaction.to === 0 ? [] : log.segments.map((segment) => ({ ...segment.describe(), holes: undefined }));
     const frozen = this.#extension?.freezeState?.();
     const state = { ...this.#catchUpState(cut, frozen && NO_BYTES), shares, segments, tier: TierState.NONE };
     return {
@@ -547,7 +550,8 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   async destroy(): Promise<void> {
-    await this.close();
+    this.incoming.close();
+    await this.log.close(true);
     await this.log.files.destroy();
     this.onDestroyed();
   }
@@ -574,16 +578,29 @@ export class PartitionStateMachine implements StateMachine {
     };
   }
 
-  #applyCommand(command: PartitionCommand | BatchesInPieces, term: Term): unknown {
+  /** Where a kept WAL segment has the command's batches, if they are to stay there. They end the payload. */
+  #placeOfBatches(
+    entry: AppliedEntry,
+    sizeBytes: number,
+    command: PartitionCommand | BatchesInPieces,
+  ): KeptPlace | undefined {
+    const { entryBytesMin, batchBytesMin } = this.#resources.kept.settings;
+    if (sizeBytes < entryBytesMin || (command.kind !== 'batches' && command.kind !== 'batchesInPieces'))
+      return undefined;
+    const [count, batchBytes] =
+      command.kind === 'batches'
+        ? [command.count, command.batches.length]
+        : [command.batches.length, bytesOf(command.batches)];
+    const place = batchBytes >= count * batchBytesMin ? entry.keptPlace?.() : undefined;
+    return place && placeAfter(place, sizeBytes - batchBytes);
+  }
+
+  #applyCommand(command: PartitionCommand | BatchesInPieces, term: Term, place: KeptPlace | undefined): unknown {
     switch (command.kind) {
       case 'batches':
-        return this.#applyBatches(command, term);
+        return this.#applyBatches(command, term, place);
       case 'batchesInPieces':
-        return command.batches.map((batch, i) => {
-          assert(storedSizeBytes(batch, 0) === batch.length, 'Each piece of a batches command must be one whole batch');
-          const { isResuming, numbers, contents } = command;
-          return this.#applyBatch(batch, 0, batch.length, term, isResuming, numbers?.[i], contents?.[i]);
-        });
+        return this.#applyPieces(command, term, place);
       case 'moveLogStart':
         return this.#applyMoveLogStart(command.to);
       case 'expireProducers':
@@ -630,14 +647,26 @@ export class PartitionStateMachine implements StateMachine {
     }
   }
 
-  #applyBatches(command: Extract<PartitionCommand, { kind: 'batches' }>, term: Term): BatchResult[] {
+  #applyPieces(command: BatchesInPieces, term: Term, first: KeptPlace | undefined): BatchResult[] {
+    const { batches, isResuming, numbers, contents } = command;
+    let distance = 0;
+    return batches.map((batch, i) => {
+      assert(storedSizeBytes(batch, 0) === batch.length, 'Each piece of a batches command must be one whole batch');
+      const place = first && placeAfter(first, distance);
+      distance += batch.length;
+      return this.#applyBatch(batch, 0, batch.length, place, term, isResuming, numbers?.[i], contents?.[i]);
+    });
+  }
+
+  #applyBatches(command: BatchesCommand, term: Term, first: KeptPlace | undefined): BatchResult[] {
     const { batches, count, isResuming = false, numbers, contents, ids } = command;
     const results: BatchResult[] = [];
     let at = 0;
     for (let i = 0; i < count; i++) {
       const sizeBytes = storedSizeBytes(batches, at);
       assert(at + sizeBytes <= batches.length, 'A batches command ends inside a batch');
-      results.push(this.#applyBatch(batches, at, sizeBytes, term, isResuming, numbers?.[i], contents?.[i], ids));
+      const place = first && placeAfter(first, at);
+      results.push(this.#applyBatch(batches, at, sizeBytes, place, term, isResuming, numbers?.[i], contents?.[i], ids));
       at += sizeBytes;
     }
     assert(at === batches.length, 'A batches command has trailing bytes');
@@ -649,6 +678,7 @@ export class PartitionStateMachine implements StateMachine {
     bytes: Uint8Array,
     at: number,
     sizeBytes: number,
+    place: KeptPlace | undefined,
     term: Term,
     isResuming: boolean,
     number = 0,
@@ -658,7 +688,7 @@ export class PartitionStateMachine implements StateMachine {
     const logAppendTimeMs = storedHasLogAppendTime(bytes, at) ? storedMaxTimestampMs(bytes, at) : -1;
     const producerId = storedProducerId(bytes, at);
     if (producerId === -1) {
-      const baseOffset = this.log.append(bytes, at, sizeBytes, term, this.#timeMs);
+      const baseOffset = this.log.append(bytes, at, sizeBytes, term, this.#timeMs, place);
       return { errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, isDuplicate: false };
     }
     const batch = {
@@ -680,7 +710,7 @@ export class PartitionStateMachine implements StateMachine {
       case 'append': {
         const rejection = ids && this.#claimIds(ids, batch);
         if (rejection !== undefined) return rejection;
-        const baseOffset = this.log.append(bytes, at, sizeBytes, term, this.#timeMs);
+        const baseOffset = this.log.append(bytes, at, sizeBytes, term, this.#timeMs, place);
         this.#producers.didAppend(batch, baseOffset, logAppendTimeMs, this.#timeMs, number);
         if (number > 0) this.#transactions.didAppend(producerId, baseOffset);
         return { errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, isDuplicate: false };

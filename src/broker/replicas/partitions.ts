@@ -23,9 +23,12 @@ import type { CoordinatedPartition, Coordinator } from '../coordinator/coordinat
 import { LogCleaner } from '../partition/compaction/log-cleaner.ts';
 import type { AdjustLimits } from '../partition/compaction/partition-compaction.ts';
 import type { BlockedRetention } from '../partition/future-timestamps.ts';
-import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
+import { Collector } from '../partition/kept/collector.ts';
+import type { Keeper } from '../partition/kept/keeper.ts';
+import { KEPT_DESCRIPTORS } from '../partition/kept/kept-files.ts';
 import type { PagePoolMachine } from '../partition/log/page-pool.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
+import { PARTITIONS_DIRECTORY } from '../partition/log/replica-directory.ts';
 import type { LogStart } from '../partition/log-start.ts';
 import { Partition } from '../partition/partition.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
@@ -41,6 +44,7 @@ import type { PartitionHooks, RestoredReplica } from './partition-hooks.ts';
 export interface PartitionsOptions {
   readonly machine: Environment & PagePoolMachine & { readonly log: Log; readonly recompressionThread: Thread };
   readonly config: BrokerConfig;
+  readonly keeper: Keeper;
   readonly isSpaceShort: () => boolean;
   readonly whenCopied: PartitionResources['whenCopied'];
   readonly deletions: PartitionResources['deletions'];
@@ -72,6 +76,7 @@ const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 
 export class Partitions {
   readonly recompressor: Recompressor;
+  readonly collector: Collector;
   readonly #options: PartitionsOptions;
   readonly #resources: PartitionResources;
   readonly #byStateMachine = new Map<StateMachine, LocalPartition>();
@@ -100,13 +105,16 @@ export class Partitions {
       clock: machine.clock,
       timers: machine.timers,
       budgets: machine.budgets,
+      kept: options.keeper.files,
       stampMs: () => this.#requireTime().stampMs(),
       whenCopied: options.whenCopied,
       deletions: options.deletions,
       watchReturnedPage: machine.watchReturnedPage,
       readPageBytesMax: config['fetch.max.buffered.bytes'] / 4,
       tailBytesMax: config['log.tail.cache.bytes'],
-      ...(options.filesMax === undefined ? {} : { filesMax: options.filesMax }),
+      ...(options.filesMax === undefined
+        ? {}
+        : { filesMax: Math.max(options.filesMax >> 1, options.filesMax - KEPT_DESCRIPTORS) }),
       catchUpFreeBytesMin: config['disk.free.min.bytes'] / 2,
       catchUpBytesPerSecond: () => throttledRate(options.image().brokerConfigs.get(`${config['node.id']}`)),
       onFailure: (error) => options.onFailure(error),
@@ -116,6 +124,12 @@ export class Partitions {
         if (error.path.startsWith(`${directory}/`)) this.#scrubber?.repairNow(target, error);
         else this.#hooks.onRemoteDamage?.(target.name, error);
       },
+    });
+    this.collector = new Collector({
+      resources: this.#resources,
+      keeper: options.keeper,
+      storedBytes: () =>
+        this.#byStateMachine.values().reduce((sum, { stateMachine }) => sum + stateMachine.log.sizeBytes, 0),
     });
   }
 
@@ -384,6 +398,7 @@ export class Partitions {
     this.#scrubber?.stop();
     this.#cleaner?.stop();
     this.#producerBudget?.stop();
+    this.collector.stop();
   }
 
   /** Runs retention and compaction once with other age limits, for a test cluster that skips time. */

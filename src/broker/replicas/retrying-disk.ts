@@ -148,7 +148,7 @@ class PatientFile implements DiskFile {
   }
 
   truncate(size: number): Promise<void> {
-    return this.#file.truncate(size);
+    return this.#whenRoom(() => this.#file.truncate(size));
   }
 
   size(): Promise<number> {

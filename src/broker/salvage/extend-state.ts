@@ -1,13 +1,15 @@
 /** Only committed batches reach partition files, so those after a checkpoint can be added to its state. */
 import { NO_PRODUCER_ID, type RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import type { Disk } from '../../std/disk.ts';
+import { HoleMap } from '../partition/kept/hole-map.ts';
 import { EpochTable } from '../partition/log/epoch-table.ts';
 import { LogSegment } from '../partition/log/log-segment.ts';
 import { decodeProducers, encodeProducers, type PartitionState } from '../partition/partition-checkpoint.ts';
 import type { ProducerStates } from '../partition/producers/producer-states.ts';
 import { isAbortMarker } from '../partition/transactions/control-batch.ts';
 import { PartitionTransactions } from '../partition/transactions/partition-transactions.ts';
-import { intactBatches, logFiles } from './replica-files.ts';
+import { describeHoles, logFiles } from './log-file.ts';
+import { intactBatches } from './replica-files.ts';
 
 /** Lookups scan the part of a segment that has no index entries. */
 const NO_INDEX_ENTRIES = Number.POSITIVE_INFINITY;
@@ -47,6 +49,11 @@ export async function extendState(
       paths.add(file.path);
       // Only the WAL knew when the batch was written. An earlier time could make retention delete it early.
       segment.createdTimeMs = -1;
+    }
+    const holes = paths.has(file.path) ? await describeHoles(file, segment.sizeBytes) : undefined;
+    if (holes !== undefined) {
+      segment.holes = new HoleMap(segment.path, holes);
+      paths.add(segment.holes.path);
     }
     if (!isActive && segment.sizeBytes > 0) segments.push(segment);
     unusableBytes += file.sizeBytes - segment.sizeBytes;

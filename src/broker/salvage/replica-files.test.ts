@@ -4,7 +4,8 @@ import { SimulatedDisk } from '../../../test/simulation/simulated-disk.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { readFile } from '../../std/read-file.ts';
 import { replaceFile } from '../../std/replace-file.ts';
-import { intactBatches, logFiles } from './replica-files.ts';
+import { logFiles } from './log-file.ts';
+import { intactBatches } from './replica-files.ts';
 
 test('An unreadable sector counts as corruption, and the batches before it are read', async () => {
   const time = new SimulatedTime();

@@ -5,15 +5,16 @@ import { crc32c } from '../../std/crc32c.ts';
 import type { Disk } from '../../std/disk.ts';
 import { readFile, readIfReadable } from '../../std/read-file.ts';
 import { STORED_BATCH_BYTES_MAX } from '../../std/size-limits.ts';
-import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
 import { LogSegment } from '../partition/log/log-segment.ts';
 import { PartitionDamageError } from '../partition/log/partition-damage-error.ts';
+import { PARTITIONS_DIRECTORY } from '../partition/log/replica-directory.ts';
 import { BATCH_HEADER_BYTES, storedBatchFlaw, storedSizeBytes } from '../partition/log/stored-batch.ts';
 import {
   decodePartitionState,
   type PartitionCheckpoint,
   type PartitionState,
 } from '../partition/partition-checkpoint.ts';
+import { type LogFile, openLog } from './log-file.ts';
 
 const READ_BYTES = 2 ** 20;
 
@@ -37,51 +38,24 @@ export async function replicaFolders(disk: Disk): Promise<ReplicaFolder[]> {
   });
 }
 
-export interface LogFile {
-  readonly path: string;
-  readonly baseOffset: number;
-  readonly generation: number;
-  readonly sizeBytes: number;
-}
-
-/** In the order of their offsets. Of two that start together, the older generation comes first. */
-export async function logFiles(disk: Disk, directory: string): Promise<LogFile[]> {
-  const files: LogFile[] = [];
-  for (const name of await disk.list(directory)) {
-    const [, baseOffset, generation = 0] = /^(\d{20})(?:\.(\d+))?\.log$/.exec(name) ?? [];
-    if (baseOffset === undefined) continue;
-    const path = `${directory}/${name}`;
-    files.push({
-      path,
-      baseOffset: Number(baseOffset),
-      generation: Number(generation),
-      sizeBytes: (await disk.sizeOf(path)) ?? 0,
-    });
-  }
-  return files.sort((a, b) => a.baseOffset - b.baseOffset || a.generation - b.generation);
-}
-
 /** Ends at the first batch that is torn, corrupt or unreadable. */
-export async function* intactBatches(disk: Disk, { path, sizeBytes }: LogFile, from = 0): AsyncGenerator<RecordBatch> {
-  const file = await disk.openFile(path);
+export async function* intactBatches(disk: Disk, log: LogFile, from = 0): AsyncGenerator<RecordBatch> {
+  const { sizeBytes } = log;
+  await using file = await openLog(disk, log);
   // A bad sector also fails a read that only looks ahead to it.
   const read = async (position: number, length: number): Promise<Uint8Array | undefined> =>
     (await readIfReadable(file, position, Math.max(length, READ_BYTES))) ?? readIfReadable(file, position, length);
-  try {
-    let bytes: Uint8Array | undefined = new Uint8Array(0);
-    for (let position = from; position + BATCH_HEADER_BYTES <= sizeBytes;) {
-      if (bytes.length < BATCH_HEADER_BYTES) bytes = await read(position, BATCH_HEADER_BYTES);
-      if (bytes === undefined) return;
-      const batchBytes: number = storedSizeBytes(bytes, 0);
-      if (batchBytes > STORED_BATCH_BYTES_MAX) return;
-      if (bytes.length < batchBytes) bytes = await read(position, batchBytes);
-      if (bytes === undefined || storedBatchFlaw(bytes, 0, bytes.length) !== undefined) return;
-      yield RecordBatch.at(bytes, 0)!;
-      bytes = bytes.subarray(batchBytes);
-      position += batchBytes;
-    }
-  } finally {
-    await file.close();
+  let bytes: Uint8Array | undefined = new Uint8Array(0);
+  for (let position = from; position + BATCH_HEADER_BYTES <= sizeBytes;) {
+    if (bytes.length < BATCH_HEADER_BYTES) bytes = await read(position, BATCH_HEADER_BYTES);
+    if (bytes === undefined) return;
+    const batchBytes: number = storedSizeBytes(bytes, 0);
+    if (batchBytes > STORED_BATCH_BYTES_MAX) return;
+    if (bytes.length < batchBytes) bytes = await read(position, batchBytes);
+    if (bytes === undefined || storedBatchFlaw(bytes, 0, bytes.length) !== undefined) return;
+    yield RecordBatch.at(bytes, 0)!;
+    bytes = bytes.subarray(batchBytes);
+    position += batchBytes;
   }
 }
 

@@ -10,7 +10,7 @@ import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import { replaceFile } from '../../std/replace-file.ts';
 import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
 import { decodeMetadataState } from '../cluster/metadata/metadata-state-codec.ts';
-import { PARTITIONS_DIRECTORY, replicaDirectory } from '../partition/log/log-files.ts';
+import { PARTITIONS_DIRECTORY, replicaDirectory } from '../partition/log/replica-directory.ts';
 import {
   decodePartitionCheckpoint,
   encodePartitionCheckpoint,

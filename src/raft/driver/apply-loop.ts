@@ -8,8 +8,9 @@
  * followers. No client waits for followers, so they apply after the pass has sent its messages.
  */
 import { assert, unreachable } from '../../std/assert.ts';
-import { type LogIndex, logIndex, type Term } from '../../std/brands.ts';
-import { ENTRY_KIND, type Entry } from '../../wal/replica-storage.ts';
+import { type LogIndex, logIndex, type ReplicaId, type Term } from '../../std/brands.ts';
+import type { KeptPlace } from '../../std/kept-place.ts';
+import { ENTRY_KIND, type Entry, type ReplicaStorage } from '../../wal/replica-storage.ts';
 import type { AppliedEntry } from '../state-machine.ts';
 import type { DriverContext } from './driver-context.ts';
 import { isEntryIntact, payloadBytes } from './entry-checksum.ts';
@@ -174,7 +175,7 @@ export class ApplyLoop {
         stateMachine.advance(index, term);
         return 0;
       case ENTRY_KIND.command: {
-        const result = stateMachine.apply(new Command(entry));
+        const result = stateMachine.apply(new Command(entry, this.#context.storage, replica.replicaId));
         replica.appliedIndex = index;
         replica.appliedTerm = term;
         const proposal = replica.proposals.applied(index, term, result, (required) =>
@@ -197,8 +198,12 @@ class Command implements AppliedEntry {
   readonly term: Term;
   readonly pieces: readonly Uint8Array[] | undefined;
   #payload: Uint8Array | undefined;
+  readonly #storage: ReplicaStorage;
+  readonly #replicaId: ReplicaId;
 
-  constructor({ index, term, payload }: Entry) {
+  constructor({ index, term, payload }: Entry, storage: ReplicaStorage, replicaId: ReplicaId) {
+    this.#storage = storage;
+    this.#replicaId = replicaId;
     this.index = index;
     this.term = term;
     this.pieces = payload.length > 1 ? payload : undefined;
@@ -208,5 +213,9 @@ class Command implements AppliedEntry {
   get payload(): Uint8Array {
     this.#payload ??= Buffer.concat(this.pieces!);
     return this.#payload;
+  }
+
+  keptPlace(): KeptPlace | undefined {
+    return this.#storage.keptPlace(this.#replicaId, this.index);
   }
 }

@@ -49,6 +49,8 @@ export async function openNodeMachine(config: BrokerConfig, overrides: MachineOv
     http,
     readKeySet,
     recompressionThread,
+    // Elsewhere a hole may be filled with zeros, which takes the same writes and twice the space.
+    keptSettings: process.platform === 'linux' ? undefined : { isHeavy: () => false },
     createModules: modules.createModules,
     processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
     ...overrides,

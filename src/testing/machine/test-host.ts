@@ -63,6 +63,8 @@ export class TestHost {
       log,
       // Each method of the cluster waits until followers know of commits, and until the ISR shows it.
       raftSettings: { reviewIntervalMs: 20, newsDelayMs: 1 },
+      // In memory and on some systems, holes would double the space that records take.
+      keptSettings: { isHeavy: () => false },
       readKeySet,
       recompressionThread,
       createModules: (core) => modules.createModules({ ...core, dueTimes, skippedMs }),

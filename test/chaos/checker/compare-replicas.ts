@@ -2,8 +2,10 @@
  * Compares the segment files of stopped brokers. Replicas must be byte-identical up to the end of the shortest log,
  * including leader epochs and base offsets. This finds divergence that clients cannot see yet.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { logFiles, openLog } from '../../../src/broker/salvage/log-file.ts';
+import { NodeDisk } from '../../../src/node/disk/node-disk.ts';
 
 export interface ReplicaComparison {
   /** Bytes that were found equal on at least two replicas. */
@@ -17,12 +19,12 @@ export interface ReplicaDirectory {
 }
 
 /** Compares all partitions of `topic`, whose logs must begin at offset 0. */
-export function compareReplicas(topic: string, brokers: readonly ReplicaDirectory[]): ReplicaComparison {
+export async function compareReplicas(topic: string, brokers: readonly ReplicaDirectory[]): Promise<ReplicaComparison> {
   const replicas = new Map<string, { broker: number; log: Buffer }[]>();
   for (const { broker, dataDirectory } of brokers) {
     for (const [partition, directory] of newestReplicas(dataDirectory, topic)) {
       const ofPartition = replicas.get(partition) ?? [];
-      ofPartition.push({ broker, log: readLog(directory) });
+      ofPartition.push({ broker, log: await readLog(directory) });
       replicas.set(partition, ofPartition);
     }
   }
@@ -59,7 +61,12 @@ function newestReplicas(dataDirectory: string, topic: string): Map<string, strin
   return new Map([...found].map(([partition, { path }]) => [partition, path]));
 }
 
-function readLog(directory: string): Buffer {
-  const segments = readdirSync(directory).filter((name) => name.endsWith('.log'));
-  return Buffer.concat(segments.sort().map((name) => readFileSync(join(directory, name))));
+async function readLog(directory: string): Promise<Buffer> {
+  const disk = await NodeDisk.at(dirname(directory));
+  const segments: Uint8Array[] = [];
+  for (const file of await logFiles(disk, basename(directory))) {
+    await using log = await openLog(disk, file);
+    segments.push(await log.read(0, file.sizeBytes));
+  }
+  return Buffer.concat(segments);
 }

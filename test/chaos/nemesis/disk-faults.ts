@@ -9,43 +9,47 @@ const READY_TIMEOUT_MS = 60_000;
 
 /** Kills one, some or all brokers, and drops or tears their unflushed writes. */
 export async function losePower(context: NemesisContext): Promise<void> {
-  const { cluster, random } = context;
   while (context.hasTime) {
-    const count = random.chance(0.5) ? cluster.ids.length : random.between(1, cluster.ids.length);
-    const victims = random.shuffle(cluster.ids).slice(0, count);
-    const hasQuorum = cluster.ids.length - count > cluster.ids.length / 2;
-    const isTorn = random.chance(0.5);
-    const kind = `power loss of ${count === cluster.ids.length ? 'all' : count}${isTorn ? ', torn' : ''}`;
-    await context.fault(
-      kind,
-      victims,
-      async () => {
-        await cluster.kill(...victims);
-        if (!hasQuorum) context.quorumLost();
-        let writes = 0;
-        let bytes = 0;
-        let names = 0;
-        let torn = 0;
-        const examples: string[] = [];
-        for (const id of victims) {
-          const lost = cluster.losePower(id, isTorn ? random.fork() : undefined);
-          writes += lost.writesLost;
-          bytes += lost.bytesLost;
-          names += lost.namesLost;
-          torn += lost.writesTorn;
-          examples.push(...lost.names);
-        }
-        if (!hasQuorum) context.quorumBack();
-        await Promise.all(victims.map((id) => cluster.restart(id)));
-        return writes + names > 0
-          ? `${writes} writes (${bytes} bytes, ${torn} torn) and ${names} changes of names were lost (${examples.slice(0, 5).join(', ')})`
-          : undefined;
-      },
-      { recoverFrom: hasQuorum ? 'begin' : 'end' },
-    );
-    await context.awaitReady(READY_TIMEOUT_MS);
+    await losePowerOnce(context);
     await context.sleepBetween(1_500, 4_000);
   }
+}
+
+export async function losePowerOnce(context: NemesisContext): Promise<void> {
+  const { cluster, random } = context;
+  const count = random.chance(0.5) ? cluster.ids.length : random.between(1, cluster.ids.length);
+  const victims = random.shuffle(cluster.ids).slice(0, count);
+  const hasQuorum = cluster.ids.length - count > cluster.ids.length / 2;
+  const isTorn = random.chance(0.5);
+  const kind = `power loss of ${count === cluster.ids.length ? 'all' : count}${isTorn ? ', torn' : ''}`;
+  await context.fault(
+    kind,
+    victims,
+    async () => {
+      await cluster.kill(...victims);
+      if (!hasQuorum) context.quorumLost();
+      let writes = 0;
+      let bytes = 0;
+      let names = 0;
+      let torn = 0;
+      const examples: string[] = [];
+      for (const id of victims) {
+        const lost = cluster.losePower(id, isTorn ? random.fork() : undefined);
+        writes += lost.writesLost;
+        bytes += lost.bytesLost;
+        names += lost.namesLost;
+        torn += lost.writesTorn;
+        examples.push(...lost.names);
+      }
+      if (!hasQuorum) context.quorumBack();
+      await Promise.all(victims.map((id) => cluster.restart(id)));
+      return writes + names > 0
+        ? `${writes} writes (${bytes} bytes, ${torn} torn) and ${names} changes of names were lost (${examples.slice(0, 5).join(', ')})`
+        : undefined;
+    },
+    { recoverFrom: hasQuorum ? 'begin' : 'end' },
+  );
+  await context.awaitReady(READY_TIMEOUT_MS);
 }
 
 /** A broker kills itself at a flush or in the middle of a write, with and without losing power. */

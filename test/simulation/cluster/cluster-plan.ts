@@ -12,6 +12,7 @@ import { type CombinedPlan, drawCombined } from './combined/combined-plan.ts';
 import { type Draw, drawFaults, drawsOf } from './draw.ts';
 import { drawFetch, type FetchPlan } from './fetch/fetch-plan.ts';
 import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
+import { drawKept, type KeptPlan } from './kept/kept-plan.ts';
 import { drawLake, drawLakeFaults, LAKE_FAULTS, type LakeFault, type LakePlan } from './lake-plan.ts';
 import { type BudgetPlan, drawBudgets } from './large-data/budget-plan.ts';
 import { SLOW_CLEANER } from './large-data/long-compaction.ts';
@@ -94,6 +95,8 @@ export interface ClusterPlan {
   /** The run ends with work that is larger than every budget on its path. */
   readonly endsWithLargeData: boolean;
   readonly budgets: BudgetPlan;
+  /** Undefined: no load is heavy enough for kept WAL segments. */
+  readonly kept: KeptPlan | undefined;
   readonly faultEveryMs: number;
   readonly chaosMs: number;
   /** The length of a calm period in mid-run, with little load and few faults. Usually 0. */
@@ -277,6 +280,7 @@ export function drawPlan(seed: number): ClusterPlan {
     endsCarelessly,
     endsWithLargeData,
     budgets: drawBudgets(draw, endsWithLargeData),
+    kept: drawKept(draw, isLong),
     heldFault: holdsFault ? draw('heldFault').pick(HELD_FAULT_NAMES) : undefined,
     faultEveryMs: draw('faultEveryMs').pick([80, 200, 500]),
     chaosMs: isLong ? Math.min(chaosMs, LONG_RUN_CHAOS_MS) : chaosMs,

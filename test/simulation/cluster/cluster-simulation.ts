@@ -43,6 +43,7 @@ import { drawsOf } from './draw.ts';
 import { rackOf } from './fetch/fetch-plan.ts';
 import { hashOfLog } from './hash-of-log.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
+import { whyUncollected } from './kept/why-uncollected.ts';
 import { LakeStage } from './lake-stage.ts';
 import { SMALL_BUDGETS } from './large-data/budget-plan.ts';
 import { checkExportBacklog } from './large-data/export-backlog.ts';
@@ -235,6 +236,7 @@ export class ClusterSimulation {
             ...(plan.fetch && { 'broker.rack': rackOf(at + 1) }),
           },
           budgets: plan.budgets,
+          kept: plan.kept,
           onBudgetFilled: (budget) => noteFilled(this.#coverage, budget),
           voters: plan.voters,
           users: plan.users,
@@ -510,6 +512,7 @@ export class ClusterSimulation {
       );
     const verdict = await this.#judge(core);
     await this.#becomeEmpty(core);
+    await this.#becomeCollected(core);
     await this.#progressDuringFault(core);
     await this.#progressBesideCarelessClients(core);
     await this.#finishLargeWork(core);
@@ -873,6 +876,15 @@ export class ClusterSimulation {
     return terms;
   }
 
+  /** Checks that the space of kept files comes back. Corruption may leave the counts too high. */
+  async #becomeCollected(core: readonly SimulatedNode[]): Promise<void> {
+    const intact = core.filter(({ brokerId }) => !this.#faults.hadDiskFault(brokerId));
+    for (const node of intact) {
+      const isDone = await this.#runUntil(this.#time.now + CONVERGE_MS, () => whyUncollected(node) === undefined);
+      if (!isDone) throw new Violation(whyUncollected(node)!);
+    }
+  }
+
   /** Checks that no memory pool leaks. */
   async #becomeEmpty(core: readonly SimulatedNode[]): Promise<void> {
     const emptied = new Set<string>();
@@ -980,7 +992,7 @@ export class ClusterSimulation {
   // -------------------------------------------------------------- the result
 
   #collect(node: SimulatedNode): void {
-    if (node.driver !== undefined) addCoverage(this.#coverage, node.driver);
+    if (node.driver !== undefined) addCoverage(this.#coverage, node.driver, node.collector!);
   }
 
   #hash(): number {

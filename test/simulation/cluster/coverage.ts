@@ -1,5 +1,6 @@
 /** Counts the paths that production code took in a run. A counter that stays at zero shows a gap in the simulator. */
 
+import type { Collector } from '../../../src/broker/partition/kept/collector.ts';
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { WorkBudget } from '../../../src/std/work-budgets.ts';
@@ -106,7 +107,7 @@ export function noteResumption(coverage: Coverage): void {
   add(coverage, RESUMPTION);
 }
 
-export function addCoverage(coverage: Coverage, driver: RaftDriver): void {
+export function addCoverage(coverage: Coverage, driver: RaftDriver, collector: Collector): void {
   const numbers = (prefix: string, of: object): void => {
     for (const [name, value] of Object.entries(of)) {
       if (typeof value === 'number') add(coverage, `${prefix}.${name}`, value);
@@ -114,6 +115,7 @@ export function addCoverage(coverage: Coverage, driver: RaftDriver): void {
   };
   numbers('driver', driver.metrics);
   numbers('wal', driver.storage.stats);
+  numbers('kept', { ...collector.totals, batchBytes: collector.batchBytes });
 }
 
 export function mergeCoverage(into: Coverage, from: Coverage): void {

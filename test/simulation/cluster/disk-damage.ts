@@ -5,6 +5,7 @@ import type { SimulatedDisk } from '../simulated-disk.ts';
 const PAGE_BYTES = 4096;
 /** The position of the sequence number in a segment header. */
 const SEQUENCE_OFFSET = 12;
+const KEPT_ID_OFFSET = 44;
 const WAL = 'wal/';
 const PARTITIONS = 'topics/';
 
@@ -13,11 +14,15 @@ export function isWalPath(path: string): boolean {
   return path.startsWith(WAL) || /^\d+\.wal/.test(path);
 }
 
+export function isKeptPath(path: string): boolean {
+  return path.endsWith('.kept');
+}
+
 /** Returns a description of the damage, or undefined if there was none. */
 export type Damage = (disk: SimulatedDisk, random: SeededRandom) => string | undefined;
 
 export const flipBitsInWal: Damage = (disk, random) => {
-  const paths = pathsIn(disk, WAL);
+  const paths = pathsIn(disk, WAL).flatMap((path) => withKept(disk, path));
   if (paths.length === 0) return undefined;
   const path = random.pick(paths);
   return flip(disk, path, usedBytes(disk, path), random.pick([1, 1, 20]), random);
@@ -77,11 +82,23 @@ function olderSegments(disk: SimulatedDisk): string[] {
   return pathsIn(disk, WAL)
     .filter((path) => path.endsWith('.wal') && disk.readBytes(path, SEQUENCE_OFFSET, 4).length === 4)
     .sort((some, other) => sequenceOf(some) - sequenceOf(other))
-    .slice(0, -2);
+    .slice(0, -2)
+    .flatMap((path) => withKept(disk, path));
 }
 
+/** A file of the ring, and the kept file that its header names. */
+function withKept(disk: SimulatedDisk, path: string): string[] {
+  const header = Buffer.from(disk.readBytes(path, KEPT_ID_OFFSET, 8));
+  if (header.length < 8) return [path];
+  const [session, number] = [4, 0].map((at) => `${header.readUInt32LE(at)}`.padStart(6, '0'));
+  return [path, ...disk.paths().filter((each) => each.startsWith(`${PARTITIONS}kept/${session}-${number}-`))];
+}
+
+/** A kept file counts as a partition's once no header names it. */
 function pathsIn(disk: SimulatedDisk, prefix: string): string[] {
-  return disk.paths().filter((path) => (prefix === WAL ? isWalPath(path) : path.startsWith(prefix)));
+  if (prefix === WAL) return disk.paths().filter(isWalPath);
+  const inWal = new Set(pathsIn(disk, WAL).flatMap((path) => withKept(disk, path)));
+  return disk.paths().filter((path) => path.startsWith(prefix) && !inWal.has(path));
 }
 
 function usedBytes(disk: SimulatedDisk, path: string): number {

@@ -30,6 +30,7 @@ export const FEATURES = {
   fetchSessions: ({ fetch }) => fetch !== undefined,
   schemas: ({ hasRegistry }) => hasRegistry,
   'wal.dir': ({ properties, faults }) => 'wal.dir' in properties || faults.includes('moveWal'),
+  kept: ({ kept, properties }) => kept !== undefined && !('wal.dir' in properties),
   largeRecords: ({ largeRecordBytes }) => largeRecordBytes > 0,
   calm: ({ calmMs }) => calmMs > 0,
 } satisfies Record<string, (plan: ClusterPlan) => boolean>;

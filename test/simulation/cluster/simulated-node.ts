@@ -4,6 +4,8 @@ import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { parseBrokerConfig } from '../../../src/broker/config/parse-broker-config.ts';
 import { hasRegistry } from '../../../src/broker/config/registry-properties.ts';
 import type { LogCleaner } from '../../../src/broker/partition/compaction/log-cleaner.ts';
+import type { Collector } from '../../../src/broker/partition/kept/collector.ts';
+import type { KeptFiles } from '../../../src/broker/partition/kept/kept-files.ts';
 import { answerRecompression } from '../../../src/broker/partition/recompression/recompression-calls.ts';
 import { createRegistry } from '../../../src/modules/schema-registry/create-registry.ts';
 import { answerSchemaCall } from '../../../src/modules/schema-registry/thread/answer-schema-call.ts';
@@ -24,8 +26,9 @@ import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts'
 import { type DiskFault, type DiskOperation, SimulatedDisk } from '../simulated-disk.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';
 import { SimulatedThread } from '../simulated-thread.ts';
-import { isWalPath } from './disk-damage.ts';
+import { isKeptPath, isWalPath } from './disk-damage.ts';
 import { DurableTail } from './durable-tail.ts';
+import { type KeptPlan, keptSettingsOf } from './kept/kept-plan.ts';
 import type { BudgetPlan } from './large-data/budget-plan.ts';
 import type { SimulatedBackup } from './simulated-backup.ts';
 import type { SimulatedClientNetwork } from './simulated-client-network.ts';
@@ -46,6 +49,7 @@ export interface SimulatedNodeOptions {
   readonly users?: UsersPlan | undefined;
   /** Undefined: those of production. */
   readonly budgets?: BudgetPlan | undefined;
+  readonly kept?: KeptPlan | undefined;
   readonly onBudgetFilled?: WorkBudgets['filled'];
   readonly voters: readonly number[];
   /** Clock speed. 1 is exact. */
@@ -156,6 +160,16 @@ export class SimulatedNode {
     return this.state === 'running' ? this.#instance?.cleaner : undefined;
   }
 
+  /** Undefined unless its process runs. */
+  get collector(): Collector | undefined {
+    return this.state === 'running' ? this.#instance?.assembly?.partitions.collector : undefined;
+  }
+
+  /** Undefined unless its process runs. */
+  get keptFiles(): KeptFiles | undefined {
+    return this.state === 'running' ? this.#instance?.assembly?.membership.keeper.files : undefined;
+  }
+
   /** Empty unless the process is running. */
   memoryPools(): readonly MemoryPool[] {
     return this.state === 'running' ? this.#instance!.memoryPools() : [];
@@ -163,7 +177,7 @@ export class SimulatedNode {
 
   start(): void {
     const { time, random, clients, peers, clockRate, lake, backups, backup, log, watch, failed } = this.#options;
-    const { budgets, onBudgetFilled = () => undefined } = this.#options;
+    const { budgets, kept, onBudgetFilled = () => undefined } = this.#options;
     this.starts++;
     const machine = time.machine({
       wallOffsetMs: this.#wallOffsetMs,
@@ -209,6 +223,7 @@ export class SimulatedNode {
         highestFeatureLevel: this.highestFeatureLevel,
         budgets: budgets && { ...budgets.sizes, filled: onBudgetFilled },
         raftSettings: budgets?.raft,
+        keptSettings: kept && keptSettingsOf(kept, random.fork()),
         createModules: (core) =>
           createModules(core, {
             createExports: lake && ((options) => lake.connect(options, machine)),
@@ -315,7 +330,8 @@ export class SimulatedNode {
   #attach(disk: SimulatedDisk): SimulatedDisk {
     const { time } = this.#options;
     disk.onOperation = (operation) => this.#faultOf(operation, disk);
-    disk.watchSyncs = (path) => (isWalPath(path) ? (pages) => this.durableWal.add(time.now, pages) : undefined);
+    disk.watchSyncs = (path) =>
+      isWalPath(path) || isKeptPath(path) ? (pages) => this.durableWal.add(time.now, pages) : undefined;
     return disk;
   }
 
@@ -363,6 +379,8 @@ export class SimulatedNode {
 /** Names a disk operation by kind of file: `wal.sync`, `log.write`, `state.rename` … */
 export function operationName({ kind, path }: Pick<DiskOperation, 'kind' | 'path'>): string {
   if (isWalPath(path)) return `wal.${kind}`;
+  if (/^topics\/kept\b/.test(path)) return `kept.${kind}`;
+  if (path.endsWith('.map')) return `map.${kind}`;
   const [directory = '', name] = path.split('/');
   if (directory !== 'topics') return `${directory.replace(/[^a-z].*$/, '') || 'data'}.${kind}`;
   const area = name === undefined ? 'topics' : path.endsWith('.log') ? 'log' : /index$/.test(path) ? 'index' : 'state';

@@ -56,6 +56,7 @@ import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { brieflyFrozenGateway, returningGateway } from './kafkajs/returning-gateway.ts';
 import { abandonedBatch, shortTimeouts } from './kafkajs/short-timeouts.ts';
+import { KEPT_STORIES } from './kept/kept-stories.ts';
 import { LARGE_DATA_STORIES } from './large-data.ts';
 import { largeRecord } from './large-record.ts';
 import { lateCommits } from './late-commits.ts';
@@ -137,6 +138,7 @@ import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
   ...CUT_STORIES,
+  ...KEPT_STORIES,
   ...OUTAGE_STORIES,
   shortPauses,
   disksInTurn,

@@ -15,6 +15,7 @@ import { WORK_SIZES } from '../../../src/std/work-budgets.ts';
 import { ClusterOracle } from '../cluster/cluster-oracle.ts';
 import { CopiedBroker } from '../cluster/copied-broker.ts';
 import { isDamageLine } from '../cluster/coverage.ts';
+import type { KeptPlan } from '../cluster/kept/kept-plan.ts';
 import type { BudgetPlan } from '../cluster/large-data/budget-plan.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import { NO_TOPIC_ID } from '../cluster/partition-reader.ts';
@@ -75,6 +76,8 @@ export class StoryCluster {
   readonly racks = new Map<number, string>();
   /** They are read at each start. Even seeds move aborted transactions into the log at once. */
   budgets: BudgetPlan | undefined;
+  /** It is read at each start. */
+  kept: KeptPlan | undefined;
   /** How long a {@link step} may take. */
   stepMs = 120_000;
   /** A second process with the properties of a broker, and an empty disk. */
@@ -116,6 +119,7 @@ export class StoryCluster {
     this.copyOf = (node) => new CopiedBroker({ node, time, random, peers, fail, ended: ignore, log: ignore });
     const { hosts, racks } = this;
     const budgets = (): BudgetPlan | undefined => this.budgets;
+    const kept = (): KeptPlan | undefined => this.kept;
     this.#createNode = (id) =>
       new SimulatedNode({
         time,
@@ -143,6 +147,9 @@ export class StoryCluster {
         },
         get budgets() {
           return budgets();
+        },
+        get kept() {
+          return kept();
         },
         voters: IDS,
         users,

@@ -1,5 +1,5 @@
 import type { Disk } from '../../../std/disk.ts';
-import { PARTITIONS_DIRECTORY } from './log-files.ts';
+import { PARTITIONS_DIRECTORY } from './replica-directory.ts';
 
 /** Startup writes a few small files. */
 const START_BYTES = 16 * 1024;

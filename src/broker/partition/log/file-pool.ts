@@ -3,7 +3,7 @@
  * never closed, and stays readable even after it is removed.
  */
 import { assert } from '../../../std/assert.ts';
-import type { Disk, DiskFile } from '../../../std/disk.ts';
+import type { Disk, DiskFile, OpenOptions } from '../../../std/disk.ts';
 
 interface PooledFile {
   readonly path: string;
@@ -34,12 +34,12 @@ export class FilePool {
   }
 
   /** Opens `path` or reuses its handle. Rejects with a DiskError, e.g. ENOENT. */
-  async use(path: string, options: { create?: boolean } = {}): Promise<FileUse> {
+  async use(path: string, options: Pick<OpenOptions, 'create' | 'direct'> = {}): Promise<FileUse> {
     let pooled = this.#files.get(path);
     if (pooled === undefined) {
       pooled = {
         path,
-        opened: this.#disk.openFile(path, { create: options.create === true }),
+        opened: this.#disk.openFile(path, options),
         users: 0,
         forgotten: false,
       };
@@ -81,6 +81,10 @@ export class FilePool {
     this.#files.delete(path);
     pooled.forgotten = true;
     if (this.#unused.delete(pooled)) this.#close(pooled);
+  }
+
+  forgetAll(): void {
+    for (const path of this.#files.keys()) this.forget(path);
   }
 
   /** The pool is over its limit, so callers should release files that they can do without. */

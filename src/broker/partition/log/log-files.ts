@@ -7,32 +7,34 @@
  * Startup opens thousands of replicas, so it only checks that the referenced files exist. Leftovers of the previous
  * process are cleaned up before the first write.
  */
+import { assert } from '../../../std/assert.ts';
 import type { DiskFile } from '../../../std/disk.ts';
 import { isUnreadable } from '../../../std/disk.ts';
+import { encodeHoles, endOf, ROW_BYTES } from '../kept/hole.ts';
+import type { HoleMap } from '../kept/hole-map.ts';
+import { holesBetween, markFilled, uncount } from '../kept/map-rows.ts';
+import { writeAround } from '../kept/write-around.ts';
 import type { LogSegment } from './log-segment.ts';
 import { PartitionDamageError } from './partition-damage-error.ts';
 import type { PartitionResources } from './partition-resources.ts';
+import { PARTITIONS_DIRECTORY } from './replica-directory.ts';
 
-export const PARTITIONS_DIRECTORY = 'topics';
 /** Fewer index entries are not worth two files and two syncs. After a restart, lookups scan the log instead. */
 const INDEX_ENTRIES_MIN = 64;
 /** A segment with this many unsynced bytes is synced without waiting for a checkpoint. */
 const SYNC_EARLY_BYTES = 2 * 1024 * 1024;
 /** The threshold while no other sync is running. It staggers partitions that fill at the same rate. */
 const SYNC_IDLE_BYTES = 512 * 1024;
-/** Topic names can have 249 characters, but the whole directory name must not exceed 255. */
-export const TOPIC_CHARACTERS_MAX = 200;
-
-/** The replica id alone makes the name unique. Topic and partition are there for operators. */
-export function replicaDirectory(topic: string, partition: number, replicaId: number): string {
-  return `${PARTITIONS_DIRECTORY}/${topic.slice(0, TOPIC_CHARACTERS_MAX)}-${partition}.${replicaId}`;
-}
+/** Rows are written after this many bytes of the log, so that a salvage without the WAL misses few batches. */
+const UNMAPPED_BYTES_MAX = 2 * 1024 * 1024;
 
 /** The files referenced by the restored checkpoint. */
 interface RestoredFiles {
   readonly segments: readonly LogSegment[];
   /** The names of its other files. */
   readonly names: readonly string[];
+  /** The sizes of its maps, by path. */
+  readonly maps: ReadonlyMap<string, number>;
 }
 
 interface ObsoleteFile {
@@ -82,19 +84,48 @@ export class LogFiles {
       segment.hasFile = true;
     }
     segment.unsynced ??= await this.#resources.files.use(segment.logPath, { create: true });
-    await segment.unsynced.file.write(segment.writtenBytes, pieces);
-    for (const piece of pieces) segment.unsyncedBytes += piece.length;
+    const { file } = segment.unsynced;
+    const { holes: map, writtenBytes } = segment;
+    const end = pieces.reduce((sum, { length }) => sum + length, writtenBytes);
+    const holes = map?.unwritten.slice(map.passedRows).filter(({ position }) => position < end) ?? [];
+    if (holes.length === 0) await file.write(writtenBytes, pieces);
+    else await writeAround(file, writtenBytes, pieces, holes);
+    segment.unsyncedBytes += holes.reduce((left, { sizeBytes }) => left - sizeBytes, end - writtenBytes);
+    if (map !== undefined) {
+      map.passedRows += holes.length;
+      map.logEnd = holes.length > 0 && endOf(holes.at(-1)!) === end ? end : undefined;
+      if (end - (map.unwritten[0]?.position ?? end) >= UNMAPPED_BYTES_MAX) await this.#writeRows(segment);
+    }
     // Sync early, because one large sync at the checkpoint would stall other disk I/O.
     const { syncs, files } = this.#resources;
     const dueBytes = syncs.isIdle ? SYNC_IDLE_BYTES : SYNC_EARLY_BYTES;
     if (segment.unsyncedBytes >= dueBytes || files.isCrowded) await this.#syncLog(segment);
   }
 
+  /** Makes the files show the holes that writes have passed. */
+  async #writeRows(segment: LogSegment): Promise<void> {
+    const { holes: map, unsynced } = segment;
+    if (map === undefined || map.passedRows === 0) return;
+    assert(unsynced !== undefined, 'A log file was closed before the rows of its holes were written');
+    if (map.logEnd !== undefined) await unsynced.file.truncate(map.logEnd);
+    if (map.writtenRows === 0) this.#areNamesDirty = true;
+    segment.unsyncedMap ??= await this.#resources.files.use(map.path, { create: true });
+    const rows = encodeHoles(map.unwritten.slice(0, map.passedRows));
+    await segment.unsyncedMap.file.write(map.writtenRows * ROW_BYTES, [rows]);
+    map.writtenRows += map.passedRows;
+    map.unwritten.splice(0, map.passedRows);
+    map.passedRows = 0;
+  }
+
   /** Durably writes repaired bytes to a `.log` file. Recreates the file if it is missing. */
   async patch(segment: LogSegment, position: number, bytes: Uint8Array): Promise<void> {
-    const { disk, files } = this.#resources;
+    const { disk, files, kept } = this.#resources;
+    const { holes } = segment;
     await this.tidy();
-    if ((await disk.sizeOf(segment.logPath)) === undefined) {
+    await this.#writeRows(segment);
+    const sizeBytes = await disk.sizeOf(segment.logPath);
+    if (sizeBytes === undefined) {
+      await segment.unsyncedMap?.file.sync();
       // Otherwise writes would continue through the deleted file's open handle.
       this.closeFiles(segment);
       await disk.makeDirectory(this.#directory);
@@ -104,11 +135,21 @@ export class LogFiles {
     const use = await files.use(segment.logPath, { create: true });
     try {
       await use.file.write(position, [bytes]);
+      // Holes need no repair, so none might come to restore the file's size.
+      if (holes !== undefined && (sizeBytes ?? 0) < segment.writtenBytes) await use.file.truncate(segment.writtenBytes);
       await use.file.sync();
     } finally {
       use.release();
     }
     await this.syncNames();
+    if (holes === undefined) return;
+    const end = position + bytes.length;
+    const touched = await holesBetween(kept, holes, position, end);
+    await markFilled(
+      kept,
+      holes,
+      touched.filter((hole) => hole.position >= position && endOf(hole) <= end),
+    );
   }
 
   /** Syncs a segment's written bytes and, in parallel, its index entries if there are enough. */
@@ -198,6 +239,10 @@ export class LogFiles {
     this.#obsolete = this.#obsolete.filter((file) => !this.#isRemovable(file));
     for (const { path, segment } of removable) {
       if (segment !== undefined) this.closeFiles(segment);
+      if (path === segment?.holes?.path) {
+        await uncount(this.#resources.kept, segment.holes);
+        this.#resources.kept.close(segment.holes);
+      }
       await this.#resources.disk.removeFile(path);
     }
     // A segment dropped before its first write has no files, and the directory may not exist.
@@ -234,15 +279,31 @@ export class LogFiles {
     const { logPath, offsetIndexPath, timeIndexPath } = segment;
     this.#hasNewlyDropped = true;
     this.#obsolete.push({ path: logPath, fromCheckpoint, segment });
+    if (segment.holes !== undefined) this.#obsolete.push({ path: segment.holes.path, fromCheckpoint, segment });
     for (const path of [offsetIndexPath, timeIndexPath]) {
       this.#obsolete.push({ path, fromCheckpoint, segment });
       this.#resources.indexes.delete(path);
     }
   }
 
+  /** Marks a synced map without open holes as obsolete from the next checkpoint on. */
+  mapDropped(map: HoleMap): void {
+    this.#resources.kept.close(map);
+    this.#resources.files.forget(map.path);
+    this.#obsolete.push({ path: map.path, fromCheckpoint: this.#checkpoints + 1 });
+  }
+
+  /** The maps of the dropped segments whose files still exist. */
+  get droppedMaps(): HoleMap[] {
+    return this.#obsolete.flatMap(({ path, segment }) => (path === segment?.holes?.path ? [segment.holes] : []));
+  }
+
   /** Adopts a checkpoint's files. Rejects with {@link PartitionDamageError} if a log file is missing or short. */
   async restore(segments: readonly LogSegment[], names: readonly string[]): Promise<void> {
-    this.#inheritance = { segments, names };
+    const maps = segments.flatMap(({ holes }) =>
+      holes === undefined ? [] : [[holes.path, holes.rows * ROW_BYTES] as const],
+    );
+    this.#inheritance = { segments, names, maps: new Map(maps) };
     for (const segment of segments) await this.#checkSize(segment.logPath, segment.sizeBytes);
     this.#isDirectoryDurable = segments.length > 0 || names.length > 0;
     this.#hasDirectory = this.#isDirectoryDurable;
@@ -261,11 +322,11 @@ export class LogFiles {
   }
 
   /** Runs once after a restore: removes extra files, truncates long ones, and marks missing or short indexes. */
-  async #tidyInherited({ segments, names: kept }: RestoredFiles): Promise<void> {
+  async #tidyInherited({ segments, names: kept, maps }: RestoredFiles): Promise<void> {
     const { disk } = this.#resources;
     const names = await disk.list(this.#directory);
     this.#hasDirectory = names.length > 0;
-    const expected = new Map<string, number>();
+    const expected = new Map(maps);
     for (const segment of segments) {
       const { offsetIndex, timeIndex } = segment;
       expected.set(segment.logPath, segment.writtenBytes);
@@ -287,6 +348,7 @@ export class LogFiles {
       const isIndexed = await this.#hasIndexes(segment, expected);
       if (!isIndexed) segment.isIndexDamaged = true;
     }
+    for (const [path, sizeBytes] of maps) await this.#cut(path, sizeBytes);
     this.#inheritance = undefined;
   }
 
@@ -308,6 +370,9 @@ export class LogFiles {
   closeFiles(segment: LogSegment): void {
     segment.unsynced?.release();
     segment.unsynced = undefined;
+    segment.unsyncedMap?.release();
+    segment.unsyncedMap = undefined;
+    if (segment.holes !== undefined) this.#resources.files.forget(segment.holes.path);
     segment.unsyncedBytes = 0;
     for (const path of [segment.logPath, segment.offsetIndexPath, segment.timeIndexPath]) {
       this.#resources.files.forget(path);
@@ -331,12 +396,16 @@ export class LogFiles {
   }
 
   async #syncLog(segment: LogSegment): Promise<void> {
-    const { unsynced } = segment;
-    if (unsynced === undefined) return;
-    await this.#resources.syncs.run(() => unsynced.file.sync(), segment.unsyncedBytes);
+    if (segment.unsynced === undefined) return;
+    await this.#writeRows(segment);
+    const { unsynced, unsyncedMap } = segment;
+    const sync = (): Promise<unknown> => Promise.all([unsynced.file.sync(), unsyncedMap?.file.sync()]);
+    await this.#resources.syncs.run(sync, segment.unsyncedBytes);
     segment.unsynced = undefined;
+    segment.unsyncedMap = undefined;
     segment.unsyncedBytes = 0;
     unsynced.release();
+    unsyncedMap?.release();
   }
 
   async #writeIndex(path: string, index: LogSegment['offsetIndex'] | LogSegment['timeIndex']): Promise<void> {

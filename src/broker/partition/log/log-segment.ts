@@ -3,6 +3,7 @@
  * writtenBytes}, and in the tail cache after that.
  */
 import { assert } from '../../../std/assert.ts';
+import { HoleMap, type MapDescription } from '../kept/hole-map.ts';
 import type { FileUse } from './file-pool.ts';
 import { OffsetIndex, TimeIndex } from './sparse-index.ts';
 
@@ -26,6 +27,8 @@ export interface SegmentDescription {
   /** See {@link LogSegment.gapsTo} and {@link LogSegment.generation}. Both default to 0. */
   readonly gapsTo?: number | undefined;
   readonly generation?: number | undefined;
+  /** Absent if the `.log` file has all batches itself. */
+  readonly holes?: MapDescription | undefined;
 }
 
 interface NewSegment {
@@ -54,7 +57,10 @@ export class LogSegment {
   hasFile: boolean;
   /** Kept open from a write to the next sync. Otherwise a writeback error could be missed (PostgreSQL's fsyncgate). */
   unsynced: FileUse | undefined;
+  unsyncedMap: FileUse | undefined;
   unsyncedBytes = 0;
+  /** Set if batches were left in kept WAL segments. */
+  holes: HoleMap | undefined;
   isSealed = false;
   /** No longer in the local log. Its files are removed once no checkpoint references them. */
   isDropped = false;
@@ -77,6 +83,7 @@ export class LogSegment {
     this.sizeBytes = known?.sizeBytes ?? 0;
     this.writtenBytes = this.sizeBytes;
     this.hasFile = known !== undefined;
+    this.holes = known?.holes && new HoleMap(this.path, known.holes);
     this.maxTimestampMs = known?.maxTimestampMs ?? -1;
     this.maxTimestampOffset = known?.maxTimestampOffset ?? -1;
     this.offsetIndex = new OffsetIndex(known?.offsetIndexCount ?? 0);
@@ -132,6 +139,7 @@ export class LogSegment {
       createdTimeMs: this.createdTimeMs,
       ...(this.gapsTo === 0 ? {} : { gapsTo: this.gapsTo }),
       ...(this.generation === 0 ? {} : { generation: this.generation }),
+      ...(this.holes === undefined ? {} : { holes: this.holes.describe() }),
     };
   }
 

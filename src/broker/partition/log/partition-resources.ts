@@ -6,6 +6,7 @@ import type { Clock, Timers } from '../../../std/environment.ts';
 import { PromiseCache } from '../../../std/promise-cache.ts';
 import { Semaphore } from '../../../std/semaphore.ts';
 import { budgetsOf, type WorkBudgets } from '../../../std/work-budgets.ts';
+import { KeptFiles } from '../kept/kept-files.ts';
 import type { AbortBlock, BlockLink } from '../transactions/abort-block.ts';
 import { CatchUpPace } from './catch-up-pace.ts';
 import { FilePool } from './file-pool.ts';
@@ -35,6 +36,7 @@ export interface PartitionResources {
   readonly readPages: PagePool;
   readonly bookmarks: Bookmarks;
   readonly files: FilePool;
+  readonly kept: KeptFiles;
   readonly syncs: Semaphore;
   readonly indexes: LRUCache<string, Uint8Array>;
   readonly abortBlocks: PromiseCache<BlockLink, AbortBlock | undefined>;
@@ -73,6 +75,8 @@ export interface PartitionResourceOptions extends PagePoolMachine {
   readonly catchUpBytesPerSecond?: () => number;
   /** Open segment files. */
   readonly filesMax?: number;
+  /** Absent if no WAL keeps segments. */
+  readonly kept?: KeptFiles;
 }
 
 export function createPartitionResources(options: PartitionResourceOptions): PartitionResources {
@@ -93,6 +97,7 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     readPages: new PagePool(options.readPageBytesMax ?? 16 * 1024 * 1024, options),
     bookmarks: new Bookmarks(timers),
     files: new FilePool(disk, options.filesMax ?? FILES_MAX, onFailure),
+    kept: options.kept ?? new KeptFiles(disk, onFailure),
     catchUpPace: new CatchUpPace({ clock, timers }, options.catchUpBytesPerSecond ?? (() => Number.POSITIVE_INFINITY)),
     syncs: new Semaphore(SYNCING_BYTES_MAX),
     abortBlocks: new PromiseCache(ABORT_BLOCKS_MAX),

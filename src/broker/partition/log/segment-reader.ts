@@ -4,6 +4,7 @@
  */
 import { DiskError, isUnreadable } from '../../../std/disk.ts';
 import type { PageOwner } from '../../../std/page-owner.ts';
+import { type LogReader, wholeLog } from '../kept/whole-log.ts';
 import type { EpochTable } from './epoch-table.ts';
 import type { FileUse } from './file-pool.ts';
 import type { LogSegment } from './log-segment.ts';
@@ -23,7 +24,7 @@ import {
   storedSizeBytes,
 } from './stored-batch.ts';
 
-type Shared = Pick<PartitionResources, 'files' | 'indexes'> & Partial<Pick<PartitionResources, 'readPages'>>;
+type Shared = Pick<PartitionResources, 'files' | 'indexes' | 'kept'> & Partial<Pick<PartitionResources, 'readPages'>>;
 
 export interface ReadLimits {
   readonly maxBytes: number;
@@ -50,11 +51,13 @@ export async function readSegment(
   const limit = Math.min(limitBytes, segment.writtenBytes);
   const use = await useLog(shared, segment);
   if (use === undefined) return undefined;
-  const reader = new SegmentWindow(segment, use.file, limit, maxBytes, owner && shared.readPages);
+  const reader = new SegmentWindow(segment, readerOf(shared, segment, use), limit, maxBytes, owner && shared.readPages);
   try {
     const start = await seek(shared, segment, reader, offset);
     if (start === undefined) return { bytes: new Uint8Array(0), nextOffset: segment.nextOffset };
     return await collect(segment, reader, epochs, start, maxBytes, atLeastOne);
+  } catch (error) {
+    return unlessRemoved(segment, error);
   } finally {
     // Not earlier, so that the owner cannot release a page while the disk fills it.
     owner?.hold(reader, reader.bytes.length);
@@ -71,7 +74,13 @@ export async function readSegmentFrom(
   { maxBytes, owner }: { readonly maxBytes: number; readonly owner: PageOwner },
 ): Promise<UnverifiedRead> {
   const use = await shared.files.use(segment.logPath);
-  const reader = new SegmentWindow(segment, use.file, segment.writtenBytes, maxBytes, shared.readPages);
+  const reader = new SegmentWindow(
+    segment,
+    readerOf(shared, segment, use),
+    segment.writtenBytes,
+    maxBytes,
+    shared.readPages,
+  );
   try {
     const at = await reader.load(start.position, 0);
     return {
@@ -133,7 +142,7 @@ export async function rebuildIndexes(shared: Shared, segment: LogSegment, interv
   let expected = segment.baseOffset;
   const use = await shared.files.use(segment.logPath);
   try {
-    const reader = new SegmentWindow(segment, use.file, limit, BATCH_HEADER_BYTES);
+    const reader = new SegmentWindow(segment, readerOf(shared, segment, use), limit, BATCH_HEADER_BYTES);
     for (let position = 0, bytesSinceEntry = 0; position < limit;) {
       const at = await reader.batch(position, expected);
       expected = storedNextOffset(reader.bytes, at);
@@ -173,11 +182,23 @@ export async function findBatch(shared: Shared, segment: LogSegment, offset: num
   const use = await useLog(shared, segment);
   if (use === undefined) return undefined;
   try {
-    const reader = new SegmentWindow(segment, use.file, segment.writtenBytes, BATCH_HEADER_BYTES);
+    const reader = new SegmentWindow(segment, readerOf(shared, segment, use), segment.writtenBytes, BATCH_HEADER_BYTES);
     return await seek(shared, segment, reader, offset);
+  } catch (error) {
+    return unlessRemoved(segment, error);
   } finally {
     use.release();
   }
+}
+
+function readerOf({ kept, readPages: pool }: Shared, { holes }: LogSegment, { file }: FileUse): LogReader {
+  return wholeLog(file, holes, kept, { pool });
+}
+
+/** An open `.log` file stays readable after its removal, but its holes do not. */
+function unlessRemoved({ holes }: LogSegment, error: unknown): undefined {
+  if (error instanceof PartitionDamageError && holes?.isClosed === true) return undefined;
+  throw error;
 }
 
 async function useLog(shared: Shared, segment: LogSegment): Promise<FileUse | undefined> {

@@ -1,4 +1,5 @@
-import { type DiskFile, isUnreadable } from '../../../std/disk.ts';
+import { isUnreadable } from '../../../std/disk.ts';
+import type { LogReader } from '../kept/whole-log.ts';
 import type { LogSegment } from './log-segment.ts';
 import { type PagePool, pageClassOf } from './page-pool.ts';
 import { PartitionDamageError } from './partition-damage-error.ts';
@@ -36,13 +37,13 @@ export class SegmentWindow {
   bytes: Uint8Array = new Uint8Array(0);
   #position = 0;
   readonly #segment: LogSegment;
-  readonly #file: DiskFile;
+  readonly #file: LogReader;
   readonly #windowBytes: number;
   readonly #pool: PagePool | undefined;
   #page: Uint8Array | undefined;
 
   /** With a `pool`, {@link bytes} are valid only until the window moves or is released. */
-  constructor(segment: LogSegment, file: DiskFile, limit: number, maxBytes: number, pool?: PagePool) {
+  constructor(segment: LogSegment, file: LogReader, limit: number, maxBytes: number, pool?: PagePool) {
     this.#pool = pool;
     this.#segment = segment;
     this.#file = file;

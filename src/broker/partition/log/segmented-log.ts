@@ -12,8 +12,13 @@
  */
 
 import { assert } from '../../../std/assert.ts';
+import type { KeptPlace } from '../../../std/kept-place.ts';
 import type { PageOwner } from '../../../std/page-owner.ts';
 import { sleep } from '../../../std/sleep.ts';
+import type { Hole } from '../kept/hole.ts';
+import { HoleMap } from '../kept/hole-map.ts';
+import type { HoleOwner } from '../kept/kept-files.ts';
+import { uncount } from '../kept/map-rows.ts';
 import { EpochTable } from './epoch-table.ts';
 import { LogFiles } from './log-files.ts';
 import { LogSegment, type SegmentDescription } from './log-segment.ts';
@@ -68,7 +73,7 @@ export interface LogCut {
   readonly segments: readonly { readonly segment: LogSegment; readonly description: SegmentDescription }[];
 }
 
-export class SegmentedLog implements TailOwner {
+export class SegmentedLog implements TailOwner, HoleOwner {
   readonly directory: string;
   readonly #resources: PartitionResources;
   readonly #settings: () => LogSettings;
@@ -139,8 +144,15 @@ export class SegmentedLog implements TailOwner {
     return sizeBytes;
   }
 
-  /** Appends one batch and returns its base offset. */
-  append(source: Uint8Array, at: number, sizeBytes: number, leaderEpoch: number, timeMs: number): number {
+  /** Appends one batch and returns its base offset. If a kept WAL segment has it at `place`, it is not written again. */
+  append(
+    source: Uint8Array,
+    at: number,
+    sizeBytes: number,
+    leaderEpoch: number,
+    timeMs: number,
+    place?: KeptPlace,
+  ): number {
     const settings = this.#settings();
     const baseOffset = this.#endOffset;
     const nextOffset = baseOffset + storedLastOffsetDelta(source, at) + 1;
@@ -151,11 +163,18 @@ export class SegmentedLog implements TailOwner {
     chunk.page.set(source.subarray(at, at + sizeBytes), position);
     stampStoredBatch(chunk.page, position, baseOffset, leaderEpoch);
     this.epochs.didAppend(leaderEpoch, baseOffset);
+    if (place !== undefined) this.#leaveHole(segment, { sizeBytes, baseOffset, leaderEpoch, place });
     segment.didAppend(sizeBytes, nextOffset, storedMaxTimestampMs(source, at), settings.indexIntervalBytes);
     this.#endOffset = nextOffset;
     this.#unwrittenBytes += sizeBytes;
     if (this.#unwrittenBytes >= WRITE_OUT_BYTES) this.writeOutSoon();
     return baseOffset;
+  }
+
+  /** For a sealed and synced segment whose holes are all filled. */
+  dropMap(segment: LogSegment): void {
+    this.#files.mapDropped(segment.holes!);
+    segment.holes = undefined;
   }
 
   /** Advances the log start. The files of dropped segments stay until no checkpoint references them. */
@@ -407,20 +426,43 @@ export class SegmentedLog implements TailOwner {
     this.#chunks = [];
     this.#unwrittenBytes = 0;
     this.#segments = [...segments];
+    for (const segment of segments)
+      if (segment.holes !== undefined) this.#resources.kept.own(segment.holes, segment, this);
     this.#startOffset = startOffset;
     this.#releasedOffset = 0;
     this.#endOffset = endOffset;
     this.epochs = epochs;
   }
 
-  /** Stops writing and releases memory and file handles. */
-  async close(): Promise<void> {
+  /** Stops writing and releases memory and file handles. `isDeleted` announces the removal of all files. */
+  async close(isDeleted = false): Promise<void> {
     this.#isClosed = true;
     await this.exclusive(async () => {
       for (const chunk of this.#chunks) this.#resources.tail.release(chunk);
       this.#chunks = [];
       for (const segment of this.#segments) this.#files.closeFiles(segment);
+      for (const map of [...this.#segments.flatMap(({ holes }) => holes ?? []), ...this.#files.droppedMaps]) {
+        if (isDeleted) await uncount(this.#resources.kept, map);
+        this.#resources.kept.disown(map);
+      }
     });
+  }
+
+  #leaveHole(segment: LogSegment, batch: Omit<Hole, 'row' | 'position' | 'isFilled'>): void {
+    const { kept } = this.#resources;
+    const { keptId } = batch.place;
+    if (segment.holes === undefined) {
+      segment.holes = new HoleMap(segment.path, { rows: 0, firstId: keptId, lastId: keptId });
+      kept.own(segment.holes, segment, this);
+    }
+    const map = segment.holes;
+    // The WAL has moved an earlier entry past this one, and rows must be in order of id.
+    if (keptId < map.lastId) return;
+    const hole = { ...batch, row: map.rows, position: segment.sizeBytes, isFilled: false };
+    map.lastId = keptId;
+    map.unwritten.push(hole);
+    kept.count(map, hole, 1);
+    kept.batchBytes += hole.sizeBytes;
   }
 
   #segmentFor(sizeBytes: number, nextOffset: number, timeMs: number, settings: LogSettings): LogSegment {

@@ -49,7 +49,10 @@ export interface RepairOptions {
   readonly brokerId: BrokerId;
   readonly raft: Pick<RaftGroups, 'isBrokerLive'>;
   readonly peers: ScrubPeers;
-  readonly resources: Pick<PartitionResources, 'disk' | 'files' | 'indexes' | 'readPages' | 'catchUpFreeBytesMin'>;
+  readonly resources: Pick<
+    PartitionResources,
+    'disk' | 'files' | 'indexes' | 'kept' | 'readPages' | 'catchUpFreeBytesMin'
+  >;
   readonly log: Log;
   readonly isStopped: () => boolean;
   /** The size of a walk's reads. */
@@ -123,8 +126,14 @@ export class PartitionRepair {
     toOffset?: number,
   ): Promise<Walk> {
     const { resources, isStopped, windowBytes } = this.#options;
-    const { disk, readPages } = resources;
-    const scan = new SegmentScan({ disk, readPages, windowBytes }, segment, () => target.log.epochs, start, toOffset);
+    const { disk, kept, readPages } = resources;
+    const scan = new SegmentScan(
+      { disk, kept, readPages, windowBytes },
+      segment,
+      () => target.log.epochs,
+      start,
+      toOffset,
+    );
     let found = 0;
     let place = { position: -1, times: 0 };
     /** The end of the last repair. Corruption that continues there is not counted again. */
@@ -302,7 +311,7 @@ function intact(
 
 /** The batch that has `offset`. Undefined means the whole segment, also if corruption hides the batch. */
 async function startAt(
-  resources: Pick<PartitionResources, 'files' | 'indexes'>,
+  resources: Pick<PartitionResources, 'files' | 'indexes' | 'kept'>,
   segment: LogSegment,
   offset: number,
 ): Promise<BatchStart | undefined> {

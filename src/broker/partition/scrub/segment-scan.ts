@@ -6,6 +6,8 @@
  */
 import { type Disk, DiskError, type DiskFile, isUnreadable } from '../../../std/disk.ts';
 import { STORED_BATCH_BYTES_MAX } from '../../../std/size-limits.ts';
+import type { KeptFiles } from '../kept/kept-files.ts';
+import { wholeLog } from '../kept/whole-log.ts';
 import type { EpochTable } from '../log/epoch-table.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import { type PagePool, pageClassOf } from '../log/page-pool.ts';
@@ -34,12 +36,14 @@ export type ScanStep =
 
 interface ScanOptions {
   readonly disk: Disk;
+  readonly kept: KeptFiles;
   readonly readPages: PagePool;
   readonly windowBytes: number;
 }
 
 export class SegmentScan {
   readonly #disk: Disk;
+  readonly #kept: KeptFiles;
   readonly #pool: PagePool;
   readonly #windowBytes: number;
   readonly #segment: LogSegment;
@@ -55,13 +59,14 @@ export class SegmentScan {
 
   /** Scans from `start` to `toOffset` or the current end of the file. */
   constructor(
-    { disk, readPages, windowBytes }: ScanOptions,
+    { disk, kept, readPages, windowBytes }: ScanOptions,
     segment: LogSegment,
     epochs: () => EpochTable,
     start: BatchStart = { position: 0, baseOffset: segment.baseOffset },
     toOffset = Number.POSITIVE_INFINITY,
   ) {
     this.#disk = disk;
+    this.#kept = kept;
     this.#pool = readPages;
     this.#windowBytes = windowBytes;
     this.#segment = segment;
@@ -88,7 +93,7 @@ export class SegmentScan {
     let wanted = this.#windowBytes;
     for (;;) {
       const bytes = await this.#read(wanted);
-      if (this.#segment.isDropped) return { kind: 'end' };
+      if (this.#segment.isDropped || this.#segment.holes?.isClosed) return { kind: 'end' };
       if (typeof bytes === 'string') return this.#flaw(bytes);
       const checked = this.#check(bytes);
       if (checked.end > 0) {
@@ -145,7 +150,8 @@ export class SegmentScan {
       this.#file ??= await this.#disk.openFile(this.#segment.logPath, { direct: this.#segment.isSealed });
       this.#returnPage();
       this.#page = this.#pool.take(pageClassOf(length), length);
-      const bytes = this.#page.subarray(0, await this.#file.readInto(from, this.#page.subarray(0, length)));
+      const reader = wholeLog(this.#file, this.#segment.holes, this.#kept, { isDirect: true, pool: this.#pool });
+      const bytes = this.#page.subarray(0, await reader.readInto(from, this.#page.subarray(0, length)));
       this.#isAtEnd = from + bytes.length < to;
       return bytes.subarray(this.#position - from, to - from);
     } catch (error) {
