@@ -54,16 +54,25 @@ export const WORKLOADS = {
 
   /** Reads one partition from a cold cache, and then has another copied to a broker that has lost its files. */
   async cold(run: VolumeRun): Promise<Figures> {
-    const { cluster, partitions, batchBytes, keptBytes, volumes } = run;
-    const topic = await create(run, 'load', partitions);
-    const times = { warmupMs: 0, durationMs: 5_000 };
-    while (logBytes(volumes[0]!) < keptBytes)
-      await loadCluster(cluster, topic, { ...topic, batchBytes, partitionsPerRequest: 4, ...times });
+    const topic = await writeBacklog(run);
     await dropCaches();
     const readMs = performance.now();
     const { bytes } = await readAll({ leaders: new Map([[0, topic.leaders.get(0)!]]) }, topic.topic);
     const backlog = bytes / 1e3 / (performance.now() - readMs);
     return { 'backlog, MB/s': backlog, 'copy, MB/s': await copyOne(run) };
+  },
+
+  /** Restarts a broker from a cold cache, and gives its collector time to read the maps. */
+  async restart(run: VolumeRun): Promise<Figures> {
+    const { cluster } = run;
+    await writeBacklog(run);
+    await cluster.broker(1).end('SIGTERM');
+    await dropCaches();
+    const beganMs = performance.now();
+    await cluster.start([1]);
+    const startMs = performance.now() - beganMs;
+    await sleep(8_000);
+    return { 'start, ms': startMs, 'peak memory, MB': cluster.peakRssMb(1) };
   },
 
   /** Nine tenths of the bytes go to a topic with retention, and the rest to one that keeps everything. */
@@ -106,6 +115,12 @@ function retained(run: VolumeRun): Promise<Topic> {
     'retention.bytes': `${bytes}`,
     'segment.bytes': `${Math.max(SEGMENT_BYTES_MIN, bytes >> 3)}`,
   });
+}
+
+async function writeBacklog(run: VolumeRun): Promise<Topic> {
+  const topic = await create(run, 'load', run.partitions);
+  while (logBytes(run.volumes[0]!) < run.keptBytes) await write({ ...run, seconds: 2 }, topic);
+  return topic;
 }
 
 async function write(run: VolumeRun, topic: Topic): Promise<Figures> {
