@@ -1,5 +1,8 @@
 /** Reads the committed records of partition files for which neither metadata nor checkpoints are left. */
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { KEPT_FOLDER } from '../broker/partition/kept/kept-files.ts';
 import type { LogStart } from '../broker/partition/log-start.ts';
 import { ProducerStates } from '../broker/partition/producers/producer-states.ts';
 import { PartitionTransactions } from '../broker/partition/transactions/partition-transactions.ts';
@@ -75,6 +78,11 @@ async function examine({ disk, topic, partition, directory, path, logStarts }: B
     endOffset = batch.lastOffset + 1;
     startOffset = Math.max(startOffset, Math.min(endOffset, deletedTo(logStarts, batch)));
   }
+  const kept = join(path, '..', KEPT_FOLDER);
+  if (unusableBytes > 0 && files.some(({ holes }) => holes !== undefined) && !existsSync(kept))
+    throw new Error(
+      `${path} has records in ${kept}, which is missing. Bring that folder, or create it empty if it is lost`,
+    );
   const open = scan.undecided().filter(({ assumed }) => assumed === 'aborted');
   const stableOffset = open.reduce((first, { firstOffset }) => Math.min(first, firstOffset), endOffset);
   const aborted = PartitionTransactions.decode(scan.finish(), new ProducerStates()).aborted.recentWithin(0, endOffset);

@@ -66,6 +66,7 @@ export class Membership {
         ...machine.keptSettings,
       }),
       clock: machine.clock,
+      log: machine.log,
       session: store.session,
       segmentBytes: usualSegmentBytes(config['wal.segment.bytes']),
       freeMinBytes: config['disk.free.min.bytes'],

@@ -99,7 +99,15 @@ export async function takePart(context: StartContext, assembly: Assembly): Promi
   });
   networks.task.start();
   const parts = [
-    { findings: () => keptFindings(id, partitions.collector, clock.monotonicMs()) },
+    {
+      findings: () =>
+        keptFindings({
+          brokerId: id,
+          collector: partitions.collector,
+          damagedReplicas: partitions.scrubber?.damagedReplicas ?? 0,
+          nowMs: clock.monotonicMs(),
+        }),
+    },
     { findings: () => networkFindings(id, networks), stop: () => networks.task.stop() },
     { commands: [...services.mover.commands(), ...recovery.commands()], stop: () => recovery.task.stop() },
     {

@@ -24,6 +24,7 @@ async function keptWal() {
     },
     open: (id, options) => fixture.mount!.openFile(`${id}.kept`, options).catch(() => undefined),
     release: () => undefined,
+    checkMissing: () => undefined,
   };
   const fixture = new WalFixture({ keeping: { keeper, checkMs: 500, lapMs: 1e9 } });
   const wal = await fixture.open();

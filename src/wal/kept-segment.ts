@@ -33,6 +33,8 @@ export interface SegmentKeeper {
   /** Undefined if the file is missing. */
   open(keptId: number, options: OpenOptions): Promise<DiskFile | undefined>;
   release(keptId: number): void;
+  /** Recovery needs a file that is missing. Throws to refuse the start, before anything is taken for corrupt. */
+  checkMissing(keptId: number, isLast: boolean): void;
 }
 
 export class KeptSegmentFile implements DiskFile {

@@ -6,6 +6,7 @@ import type { DiskFile } from '../std/disk.ts';
 import type { Log } from '../std/log.ts';
 import { decodeFlushHeader, FLUSH_FLAG, FLUSH_PAYLOAD_OFFSET, restoreOriginals } from './flush-block.ts';
 import { FRAME_HEADER_BYTES, FRAME_KIND, readTrustedHeader } from './frame.ts';
+import type { SegmentKeeper } from './kept-segment.ts';
 import {
   BLOCK_BYTES,
   SECTOR_BYTES,
@@ -33,6 +34,8 @@ interface FoundSegment {
   readonly continues: { readonly sequence: number; readonly position: number } | undefined;
   /** The file is shorter than it should be. */
   readonly cut: boolean;
+  /** The kept file that its header names, if that is missing. */
+  readonly missingKeptId?: number | undefined;
 }
 
 interface UnusableFile {
@@ -63,6 +66,7 @@ export interface RecoveryOptions {
   readonly stamps: Stamps;
   readonly log: Log;
   readonly memory: SegmentMemory;
+  readonly keeper: SegmentKeeper | undefined;
 }
 
 export async function recover(options: RecoveryOptions): Promise<Recovered> {
@@ -75,6 +79,10 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
 
   const end = await findLast(found, options);
   const steps = end === undefined ? [] : chainOf(found, end);
+  for (const { found: segment } of steps.toReversed()) {
+    if (segment.missingKeptId !== undefined)
+      options.keeper?.checkMissing(segment.missingKeptId, segment === end?.found);
+  }
   const inChain = new Set(steps.map((step) => step.found));
   const others = found.filter((segment) => !inChain.has(segment));
   for (const { file, sizeBytes, cut } of others) if (!cut) await files.giveBack(file, sizeBytes);
@@ -233,6 +241,7 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
         sequence: header.sequence,
         sizeBytes: header.sizeBytes,
         continues: header.continues,
+        missingKeptId: flushes === file ? header.keptId : undefined,
         cut: (flushes === file ? sizeBytes : await flushes.size()) < header.sizeBytes,
       });
     }

@@ -124,9 +124,10 @@ export class Wal implements ReplicaStorage {
     );
     const log = options.log ?? SILENT_LOG;
     const stamps = new Stamps(options.storeId);
-    const files = new SegmentFiles(options.disk, options.directory, segmentBytes, options.keeping?.keeper);
+    const keeper = options.keeping?.keeper;
+    const files = new SegmentFiles(options.disk, options.directory, segmentBytes, keeper);
     const memory = new SegmentMemory(options.disk);
-    const recovery = await recover({ files, storeId: options.storeId, stamps, log, memory });
+    const recovery = await recover({ files, storeId: options.storeId, stamps, log, memory, keeper });
     if (recovery.storeDamage === undefined) options.check?.(recovery.nextLsn - 1);
     const size = new SegmentSize(segmentBytes, Math.min(FLUSH_BYTES_MAX, segmentBytes / 4));
     const unflushed = takeUnflushedEntries(recovery);

@@ -177,6 +177,15 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     replace: '',
   },
   {
+    name: 'forgotten-folder-is-corruption',
+    bug: 'One start without the kept files makes the data directory unusable for good',
+    harness: 'story',
+    story: 'forgottenKeptFiles',
+    file: `${KEPT}/keeper.ts`,
+    find: 'if (!isLast && this.files.byId.size > 0) return;',
+    replace: 'return;',
+  },
+  {
     name: 'lost-map-unnoticed',
     bug: 'A missing map stays unnoticed until a scrub comes to it',
     harness: 'story',

@@ -1,5 +1,5 @@
 /** A data directory with holes and kept WAL segments, from make-kept.ts. Unpacking it does not preserve the holes. */
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { salvageDirectory } from '../../src/broker/salvage/salvage-directory.ts';
@@ -53,6 +53,16 @@ describe.each([18])('kept segments of level %i', (level) => {
     // The last few were only in the WAL.
     expect(records.length).toBeGreaterThan(acknowledged.length - 10);
     expect(records.filter(({ offset, value }) => !numberedValue(numbers.get(offset)!).equals(value!))).toEqual([]);
+  });
+
+  test('a start without the kept files is refused, and changes nothing that they cannot undo', async () => {
+    const { cluster, data, expectRecords } = await unpack();
+    renameSync(join(data, 'topics/kept'), join(data, '../aside'));
+    await expect(cluster.startBroker(1)).rejects.toThrow('bring the whole folder topics/kept');
+    await expect(barePartitions([data], {})).rejects.toThrow('topics/kept, which is missing');
+    renameSync(join(data, '../aside'), join(data, 'topics/kept'));
+    await cluster.startBroker(1);
+    await expectRecords();
   });
 
   test('copy-segments writes whole files, and names the folder that a copy lacks', async () => {

@@ -2,6 +2,7 @@ import type { Finding } from '../../admin-api/finding.ts';
 import { counted } from '../../std/counted.ts';
 import { sizeText } from '../../std/size-text.ts';
 import type { Collector, Obstacle } from '../partition/kept/collector.ts';
+import { KEPT_DIRECTORY } from '../partition/kept/kept-files.ts';
 
 /** A repair, or the cleanup after a start, usually removes an obstacle sooner. */
 const STUCK_MS = 60_000;
@@ -26,8 +27,27 @@ const ADVICE: Record<Obstacle['kind'], (path: string) => Pick<Finding, 'cause' |
   }),
 };
 
-export function* keptFindings(brokerId: number, collector: Collector, nowMs: number): Generator<Finding> {
-  const { deadBytes, overdueBytes, totals, obstacles } = collector;
+export interface KeptFacts {
+  readonly brokerId: number;
+  readonly collector: Collector;
+  /** The replicas with corruption that is not repaired yet. */
+  readonly damagedReplicas: number;
+  readonly nowMs: number;
+}
+
+export function* keptFindings({ brokerId, collector, damagedReplicas, nowMs }: KeptFacts): Generator<Finding> {
+  const { deadBytes, overdueBytes, missingBytes, isWasteful, totals, obstacles } = collector;
+  // Deleted batches are never repaired, and nobody misses them.
+  if (missingBytes > 0 && damagedReplicas > 0) {
+    yield {
+      code: 'kept-segments-missing',
+      severity: 'critical',
+      problem: `Broker ${brokerId} lacks the files in ${KEPT_DIRECTORY} that have ${sizeText(missingBytes)} of its records`,
+      cause: 'They were deleted, or its data directory was copied without them',
+      consequence: 'The records count as corrupt, and cannot be read there until another replica has repaired them',
+      remedy: `If you have the files, stop the broker and put them back into ${KEPT_DIRECTORY}`,
+    };
+  }
   const stuck = [...obstacles.values()].filter(({ sinceMs }) => nowMs - sinceMs >= STUCK_MS);
   if (stuck[0] !== undefined) {
     yield {
@@ -37,13 +57,16 @@ export function* keptFindings(brokerId: number, collector: Collector, nowMs: num
       consequence: 'Deleted records stay on its disk, and their space does not come back',
       ...ADVICE[stuck[0].kind](stuck[0].path),
     };
-  } else if (overdueBytes > 0) {
+  } else if (overdueBytes > 0 || isWasteful) {
     yield {
       code: 'dead-bytes',
       severity: 'notice',
-      problem: `Broker ${brokerId} is freeing ${sizeText(overdueBytes)} of its ${sizeText(deadBytes)} of dead bytes, and has freed ${sizeText(totals.collectedBytes)} since its start`,
+      problem: `Broker ${brokerId} has ${sizeText(deadBytes)} of dead bytes, and has freed ${sizeText(totals.collectedBytes)} since its start`,
       cause: 'Deleted records share kept WAL segments with live ones, which must be written again first',
-      consequence: 'Their space comes back later, and the collection competes with producers for the disk',
+      consequence:
+        overdueBytes > 0
+          ? `It is freeing ${sizeText(overdueBytes)} now, which competes with producers for the disk`
+          : 'Their space comes back after two rounds of retention, once the load is light or they have grown',
       remedy: 'Wait. If the amount keeps growing, the broker needs a faster disk',
     };
   }

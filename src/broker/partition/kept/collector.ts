@@ -19,6 +19,8 @@ const FILE_DEAD_SHARE_MIN = 1 / 8;
 const FILE_DEAD_SHARE_CHEAP = 3 / 4;
 /** After work that is not urgent, the collector rests this many times as long. */
 const REST_FACTOR = 3;
+/** Doctor mentions dead bytes from this share of the partitions' size. */
+const WASTEFUL_SHARE = 1 / 8;
 const BACKOFF_MS_MAX = 3_600_000;
 
 export interface CollectorOptions {
@@ -45,6 +47,8 @@ export class Collector {
   deadBytes = 0;
   /** The dead bytes that it is going to collect at once. */
   overdueBytes = 0;
+  /** Much space will come back, if not at once. */
+  isWasteful = false;
   readonly #options: CollectorOptions;
   readonly #reserve: FillReserve;
   /** Since when the collector has seen each file with its present live bytes. */
@@ -65,6 +69,10 @@ export class Collector {
 
   get batchBytes(): number {
     return this.#options.resources.kept.batchBytes;
+  }
+
+  get missingBytes(): number {
+    return this.#options.resources.kept.missingBytes;
   }
 
   stop(): void {
@@ -101,8 +109,9 @@ export class Collector {
     const released = all.filter(({ isInWal }) => !isInWal);
     this.keptBytes = all.reduce((sum, { sizeBytes = 0 }) => sum + sizeBytes, 0);
     this.deadBytes = released.reduce((sum, file) => sum + deadBytesOf(file), 0);
-    const shareBytes = released.length === 0 ? 0 : resources.kept.settings.deadShareMax * storedBytes();
-    const allowedBytes = Math.min(shareBytes, keeper.spareBytes);
+    const partitionBytes = released.length === 0 ? 0 : storedBytes();
+    this.isWasteful = this.deadBytes > Math.max(keeper.segmentBytes, WASTEFUL_SHARE * partitionBytes);
+    const allowedBytes = Math.floor(Math.min(resources.kept.settings.deadShareMax * partitionBytes, keeper.spareBytes));
     const nowMs = resources.clock.monotonicMs();
     const collectableBytes = released.reduce(
       (sum, file) => sum + (this.#isRipe(file, nowMs) ? deadBytesOf(file) : 0),

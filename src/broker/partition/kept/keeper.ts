@@ -1,7 +1,9 @@
 /** Tells the WAL when to keep a segment, and gives it the file. */
+import { IdentityError } from '../../../raft/identity/identity-error.ts';
 import type { DiskFile, OpenOptions } from '../../../std/disk.ts';
 import type { Clock } from '../../../std/environment.ts';
-import { type KeptFiles, keptIdOf } from './kept-files.ts';
+import type { Log } from '../../../std/log.ts';
+import { KEPT_DIRECTORY, type KeptFiles, keptIdOf, stemOf } from './kept-files.ts';
 import type { WriteLoad } from './kept-settings.ts';
 
 /** For the segments that are begun or prepared, for their reserve, and for what is written between two checks. */
@@ -10,6 +12,7 @@ const ROOM_SEGMENTS = 4;
 export interface KeeperOptions {
   readonly files: KeptFiles;
   readonly clock: Clock;
+  readonly log: Log;
   /** The number of this start of the broker. */
   readonly session: number;
   readonly segmentBytes: number;
@@ -59,7 +62,12 @@ export class Keeper {
   }
 
   async create(sizeBytes: number): Promise<number | undefined> {
-    const { clock } = this.#options;
+    const { clock, log } = this.#options;
+    if (this.#created === 0 || this.isIdle)
+      log.info(
+        { event: 'wal-kept' },
+        `The load is heavy, so large batches are written once and stay in ${KEPT_DIRECTORY}`,
+      );
     const id = this.#nextId;
     this.#created++;
     this.#createdMs = clock.monotonicMs();
@@ -72,5 +80,14 @@ export class Keeper {
 
   release(id: number): void {
     this.files.release(id);
+  }
+
+  /** The replicas can repair the loss of one file in the middle. Any other would cost the data directory for good. */
+  checkMissing(id: number, isLast: boolean): void {
+    if (!isLast && this.files.byId.size > 0) return;
+    throw new IdentityError(
+      `The WAL needs ${KEPT_DIRECTORY}/${stemOf(id)}-*.kept in the data directory (log.dirs), but that file is missing. If you have copied or moved the directory, bring the whole folder ${KEPT_DIRECTORY} too`,
+      'replace',
+    );
   }
 }

@@ -54,6 +54,8 @@ export class KeptFiles {
   readonly blocks = new LRUCache<string, { readonly rows: number; readonly holes: Hole[] }>({ max: BLOCKS_MAX });
   /** The size of all batches that this process has left in kept files. */
   batchBytes = 0;
+  /** The counted bytes of holes whose file is missing. */
+  missingBytes = 0;
   /** The highest id that {@link load} found, or 0. */
   lastLoadedId = 0;
   readonly #cached: FilePool;
@@ -91,8 +93,7 @@ export class KeptFiles {
   /** Creates a sparse file for the WAL, durably. False if the disk is full. */
   async create(id: number, sizeBytes: number, createdMs: number): Promise<boolean> {
     const { disk } = this;
-    const [session, number] = [Math.floor(id / NUMBERS), id % NUMBERS].map((part) => `${part}`.padStart(6, '0'));
-    const path = `${KEPT_DIRECTORY}/${session}-${number}-${Math.max(0, Math.floor(createdMs / 1000))}.kept`;
+    const path = `${KEPT_DIRECTORY}/${stemOf(id)}-${Math.max(0, Math.floor(createdMs / 1000))}.kept`;
     const isCreated = await ifThereIsSpace(async () => {
       await disk.makeDirectory(KEPT_DIRECTORY, { failsWithoutSpace: true });
       const file = await disk.openFile(path, { create: true, exclusive: true, failsWithoutSpace: true });
@@ -168,7 +169,8 @@ export class KeptFiles {
     if (isFilled) return;
     map.liveBytes += sign * sizeBytes;
     const file = this.byId.get(place.keptId);
-    if (file !== undefined) file.liveBytes += sign * sizeBytes;
+    if (file === undefined) this.missingBytes += sign * sizeBytes;
+    else file.liveBytes += sign * sizeBytes;
   }
 
   blockKey(map: HoleMap, block: number): string {
@@ -185,6 +187,11 @@ export class KeptFiles {
 
 export function keptIdOf(session: number, number: number): number {
   return session * NUMBERS + number;
+}
+
+/** How the name of a kept file begins. */
+export function stemOf(id: number): string {
+  return [Math.floor(id / NUMBERS), id % NUMBERS].map((part) => `${part}`.padStart(6, '0')).join('-');
 }
 
 export async function unlessMissing<Result>(opening: Promise<Result>): Promise<Result | undefined> {

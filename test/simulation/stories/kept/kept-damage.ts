@@ -26,6 +26,47 @@ export async function lostKeptFiles(seed: number): Promise<void> {
   }
 }
 
+/** The only replica starts without its kept files, first while the WAL needs some and then when it does not. */
+export async function forgottenKeptFiles(seed: number): Promise<void> {
+  const stage = new KeptStage(seed, {}, NO_SCRUB);
+  const { node, random } = stage;
+  await stage.begin(TOPICS);
+  await stage.write(TOPICS, 100);
+  const takeAway = (paths: readonly string[]): (() => Promise<void>) => {
+    const files = paths.map((path) => [path, node.disk.readBytes(path)] as const);
+    for (const path of paths) node.disk.loseFile(path);
+    return async () => {
+      for (const [path, bytes] of files) node.disk.createFile(path).damage(0, bytes);
+      await stage.startNode();
+    };
+  };
+  node.crash(random, false);
+  const putAllBack = takeAway(stage.keptPaths());
+  let refusal = '';
+  stage.onFailed = (_, error) => {
+    refusal = `${error}`;
+    return true;
+  };
+  node.start();
+  await stage.until(() => refusal.includes('topics/kept'), STEP_MS, 'The start does not name the missing folder');
+  node.crash(random, false);
+  stage.onFailed = () => false;
+  await putAllBack();
+  for (const topic of TOPICS) await stage.expectRecords(topic);
+
+  const released = stage.releasedPaths();
+  await stage.step(node.stop());
+  stage.damaged.add(node.brokerId);
+  const putBack = takeAway(released);
+  await stage.startNode();
+  await stage.time.runFor(15_000);
+  if (!(await problemsAt(stage, node)).some(({ code }) => code === 'kept-segments-missing'))
+    throw new Violation('Doctor does not name the missing files');
+  await stage.step(node.stop());
+  await putBack();
+  for (const topic of TOPICS) await stage.expectRecords(topic);
+}
+
 /** A corrupt file is due while the other replicas are down. It must stay until they have repaired it. */
 export async function corruptKeptFile(seed: number): Promise<void> {
   const stage = new KeptStage(seed, {}, NO_SCRUB);

@@ -1,7 +1,7 @@
 /** Scripted scenarios for large batches that stay in kept WAL segments. */
 import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
 import { Violation } from '../../raft-oracle.ts';
-import { corruptKeptFile, keptWithoutWal, lostKeptFiles } from './kept-damage.ts';
+import { corruptKeptFile, forgottenKeptFiles, keptWithoutWal, lostKeptFiles } from './kept-damage.ts';
 import { keptFullDisk } from './kept-full-disk.ts';
 import { keptPowerLoss } from './kept-power-loss.ts';
 import { KeptStage, STEP_MS } from './kept-stage.ts';
@@ -10,6 +10,7 @@ export const KEPT_STORIES = {
   keptPowerLoss,
   keptFullDisk,
   lostKeptFiles,
+  forgottenKeptFiles,
   corruptKeptFile,
   keptWithoutWal,
   erasedRecords,
