@@ -152,7 +152,7 @@ for (const [name, { source, kind, types }] of Object.entries(BUNDLES)) {
   const { metafile } = await build({ ...options, ...kind, entryPoints: [source], outfile, metafile: true });
   inputs.set(name, Object.keys(metafile.inputs));
   const { sourcesContent: _, ...map } = JSON.parse(readFileSync(`${outfile}.map`, 'utf8'));
-  writeFileSync(packedMapOf(name), gzipSync(JSON.stringify(map)));
+  writeFileSync(packedMapOf(name), gzipSync(JSON.stringify(map), { level: 9, memLevel: 9 }));
   if (kind?.banner === COMMAND.banner) chmodSync(outfile, 0o755);
   if (types !== undefined) copyFileSync(join(root, types), outfile.replace(/\.cjs$/, '.d.cts'));
 }

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { open, rename, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, open, rename, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import { PRIVATE_FILE } from '../node/disk/private-files.ts';
@@ -7,12 +7,13 @@ import { UNFINISHED_SUFFIX } from '../wal/segment-files.ts';
 
 /** The copy gets its name only when it is whole and synced. `beforeRename` can save a file that has that name. */
 export async function copyDurably(
-  from: AsyncIterable<Uint8Array>,
+  from: string | AsyncIterable<Uint8Array>,
   to: string,
   beforeRename?: () => Promise<void>,
 ): Promise<void> {
   const unfinished = to + UNFINISHED_SUFFIX;
-  await writeFile(unfinished, from, { mode: PRIVATE_FILE });
+  await (typeof from === 'string' ? copyFile(from, unfinished) : writeFile(unfinished, from, { mode: PRIVATE_FILE }));
+  await chmod(unfinished, PRIVATE_FILE);
   const file = await open(unfinished, 'r+');
   await file.sync().finally(() => file.close());
   await beforeRename?.();

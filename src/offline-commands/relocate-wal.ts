@@ -2,7 +2,6 @@
  * Brings the WALs of stopped brokers to where their properties expect them. A WAL that lacks segments could pass for a
  * whole one, so a file in the data directory keeps the broker from starting until the move is complete.
  */
-import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { NodeDisk } from '../node/disk/node-disk.ts';
@@ -94,7 +93,7 @@ async function planMove(
       throw new Error(`The WAL needs ${sizeText(source.sizeBytes)}, but ${to} has ${sizeText(freeBytes)} free`);
     if (isOutdated) await retire(target);
     await writeProperties(data, UNFINISHED_MOVE_FILE, new Map(Object.entries({ from, to })));
-    for (const name of segments) await copyDurably(createReadStream(join(from, name)), join(to, name));
+    for (const name of segments) await copyDurably(join(from, name), join(to, name));
     await (await NodeDisk.at(dirname(to))).syncDirectory('.');
     for (const name of [`${UNFINISHED_MOVE_FILE}.tmp`, UNFINISHED_MOVE_FILE]) await data.removeFile(name);
     await data.syncDirectory('.');

@@ -511,10 +511,10 @@ describe('Wal, files mixed up', () => {
     await fixture.open();
     fixture.powerLoss('lose');
     const header = fixture.platter.readBytes('wal/00000001.wal', 0, 512);
-    header[8] = 2;
+    header[8] = 3;
     new DataView(header.buffer).setUint32(0, crc32c(header.subarray(4)), true);
     fixture.platter.damage('wal/00000001.wal', 0, header);
-    await expect(fixture.open()).rejects.toThrow('format 2');
+    await expect(fixture.open()).rejects.toThrow('format 3');
   });
 });
 

@@ -309,6 +309,18 @@ describe('metrics', () => {
     expect(value('process_cpu_seconds_total')).toBeGreaterThan(0);
   });
 
+  test('show no kept WAL segment under a light load', async () => {
+    const names = [
+      'bytes',
+      'dead_bytes',
+      'overdue_bytes',
+      'batch_bytes_total',
+      'collected_bytes_total',
+      'filled_bytes_total',
+    ];
+    for (const name of names) expect(await total(`kept_${name}`)).toBe(0);
+  });
+
   test('are all asserted by some test', async () => {
     const { text } = await cluster.http(1, '/metrics');
     const names = [...text.matchAll(/^flotilla_(\w+)/gm)].map(([, name]) => name!);

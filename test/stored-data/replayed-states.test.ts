@@ -7,7 +7,7 @@ import { replayedStates } from './replayed-states.ts';
 const stored = (name: string): Buffer => readFileSync(new URL(name, import.meta.url));
 const recorded = JSON.parse(`${stored('replayed-states.json')}`);
 const released = readdirSync(new URL('.', import.meta.url)).filter(
-  (name) => name.endsWith('.br') && name !== `version-${HIGHEST_FEATURE_LEVEL}.br`,
+  (name) => name.endsWith('.br') && !name.endsWith(`-${HIGHEST_FEATURE_LEVEL}.br`),
 );
 
 test.each(released)('%s replays to the states that record-states.ts has recorded', async (name) => {
