@@ -309,18 +309,6 @@ describe('metrics', () => {
     expect(value('process_cpu_seconds_total')).toBeGreaterThan(0);
   });
 
-  test('show no kept WAL segment under a light load', async () => {
-    const names = [
-      'bytes',
-      'dead_bytes',
-      'overdue_bytes',
-      'batch_bytes_total',
-      'collected_bytes_total',
-      'filled_bytes_total',
-    ];
-    for (const name of names) expect(await total(`kept_${name}`)).toBe(0);
-  });
-
   test('are all asserted by some test', async () => {
     const { text } = await cluster.http(1, '/metrics');
     const names = [...text.matchAll(/^flotilla_(\w+)/gm)].map(([, name]) => name!);
@@ -348,6 +336,13 @@ async function groupLabels(): Promise<string[]> {
 }
 
 const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
+  // src/broker/metrics/broker-metrics.test.ts
+  'kept_batch_bytes_total',
+  'kept_bytes',
+  'kept_dead_bytes',
+  'kept_overdue_bytes',
+  'kept_collected_bytes_total',
+  'kept_filled_bytes_total',
   // test/compat/share-groups.test.ts
   'share_sessions',
   'share_group_schedule_mismatches_total',

@@ -355,7 +355,10 @@ describe('createMetricsRegistry()', () => {
     const { value } = setUp();
     expect(await value('producer_states')).toBe(12);
     expect(await value('kept_batch_bytes_total')).toBe(900);
+    expect(await value('kept_bytes')).toBe(800);
     expect(await value('kept_dead_bytes')).toBe(70);
+    expect(await value('kept_overdue_bytes')).toBe(6);
+    expect(await value('kept_filled_bytes_total')).toBe(4);
     expect(await value('kept_collected_bytes_total')).toBe(50);
     expect(await value('log_cleaner_runs_total')).toBe(2);
     expect(await value('log_cleaner_read_bytes_total')).toBe(90);
