@@ -106,6 +106,7 @@ export class Application {
     if (commits) transaction.outcome = 'unknown';
     await session.endTransaction(commits);
     if (commits) transaction.outcome = 'committed';
+    transaction.hasEnded = true;
     this.isInTransaction = false;
   }
 

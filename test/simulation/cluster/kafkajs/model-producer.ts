@@ -2,6 +2,7 @@
  * The `send()` of kafkajs 2.2.4, with the faults that brokers have to make up for:
  *  - A retry partitions the records again, and skips every broker that has responded to an earlier attempt.
  *  - A failed request gives its sequence numbers back, although its batches may be stored.
+ *  - A send fails with its first request, and those that wait for other brokers go on, even into the next transaction.
  *  - A request timeout does not refresh the metadata.
  */
 import { gzipSync } from 'node:zlib';
@@ -34,6 +35,8 @@ export interface Batch extends TopicPartition {
 export interface SendWatch {
   /** `isPromised`: the gateway's guarantees apply to this attempt. */
   attempted(isPromised: boolean): void;
+  /** A request of the send is written to its connection. */
+  requested(): void;
   /** The gateway may be unable to tell this batch's retry from a new send. */
   ambiguous(batch: Batch): void;
   acknowledged(batch: Batch, baseOffset: number, connection: object): void;
@@ -124,6 +127,7 @@ export class ModelProducer {
     try {
       await session?.join(batches);
       const sequences = batches.map((batch) => session?.advance(batch, batch.messages.length) ?? 0);
+      send.watch.requested();
       try {
         await this.#produce(send, broker, batches, sequences);
         this.#noteConnection(broker, batches);

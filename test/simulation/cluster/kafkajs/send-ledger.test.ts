@@ -63,6 +63,22 @@ describe('SendLedger', () => {
   });
 
   it.each([
+    [true, true, false],
+    [false, false, false],
+    [false, true, true],
+  ])(
+    'with a gateway %s and a request after the abort %s, allows the commit of its records: %s',
+    (isPromised, hasEnded, isAllowed) => {
+      const { ledger, send } = stage();
+      const watch = ledger.watch(send(ONCE, { outcome: 'aborted', hasEnded }));
+      watch.attempted(isPromised);
+      watch.requested();
+      if (isAllowed) expect(() => ledger.judge()).not.toThrow();
+      else expect(() => ledger.judge()).toThrow('was aborted');
+    },
+  );
+
+  it.each([
     ['aborted', [false], 'was aborted'],
     ['committed', [true], 'was committed'],
     ['unknown', [false, true], 'committed in part'],

@@ -16,6 +16,8 @@ export interface Promises {
 export interface Transaction {
   /** `aborted`: the application never asked for a commit. */
   outcome: 'aborted' | 'unknown' | 'committed';
+  /** The application has seen its end, and may have begun the next. */
+  hasEnded?: boolean;
 }
 
 export interface Send {
@@ -25,6 +27,8 @@ export interface Send {
   readonly transaction: Transaction | undefined;
   isPromised: boolean;
   isResolved: boolean;
+  /** Without a gateway, the client itself has sent a part of it after its transaction. No broker can tell. */
+  isInLaterTransaction?: boolean;
   attempts: number;
 }
 
@@ -70,6 +74,9 @@ export class SendLedger {
       attempted: (isPromised) => {
         send.attempts++;
         send.isPromised &&= isPromised;
+      },
+      requested: () => {
+        send.isInLaterTransaction ||= !send.isPromised && send.transaction?.hasEnded === true;
       },
       ambiguous: ({ messages }) => {
         for (const { id } of messages) this.#ambiguous.set(id, (this.#ambiguous.get(id) ?? 0) + 1);
@@ -118,7 +125,7 @@ export class SendLedger {
     const { transaction, promises, isPromised, isResolved } = send;
     for (const message of send.messages) {
       const offsets = this.#committedCopies(message).map(({ offset }) => offset);
-      if (transaction?.outcome === 'aborted' && offsets.length > 0) {
+      if (transaction?.outcome === 'aborted' && offsets.length > 0 && !send.isInLaterTransaction) {
         throw new Violation(`${describe(send)} was aborted, and a record of it is committed at ${offsets}`);
       }
       if (!isPromised || !isResolved) continue;
