@@ -43,6 +43,8 @@ export class JobLedger {
   readonly #sent = new Set<string>();
   /** `offset attempt term retriedAt` */
   readonly #locks = new Set<string>();
+  /** The leases whose members have closed their sessions. */
+  readonly #givenUp = new WeakSet<Settlement>();
   readonly #letters = new Set<number>();
   /** How many letters of each job have been marked. */
   readonly #rounds = new Map<number, number>();
@@ -95,9 +97,9 @@ export class JobLedger {
     }
     if (outcome === 'leased') return this.#checkTime(offset) ?? this.#checkKey(offset, last === undefined);
     if (outcome === 'returned') {
-      // A group that starts again inherits its leases, even within a term. One that then expires costs no attempt.
+      // A group that starts again inherits its leases, even within a term. One that then ends costs no attempt.
       const hasExpired = last!.details.delayMs >= 0 && next.atMs - last!.atMs >= last!.details.delayMs;
-      if (hasExpired)
+      if (hasExpired || this.#givenUp.has(last!))
         this.#locks.delete(`${offset} ${deliveries + 1} ${next.term} ${this.#retriedAt.get(offset) ?? 0}`);
       return undefined;
     }
@@ -107,6 +109,11 @@ export class JobLedger {
     }
     const expected = deliveries < attempts ? 'released' : 'exhausted';
     return outcome === expected ? undefined : `is ${outcome} after ${deliveries} of ${attempts} attempts`;
+  }
+
+  giveUp(memberId: string): void {
+    for (const each of this.#settled.values())
+      if (each.outcome === 'leased' && each.details.memberId === memberId) this.#givenUp.add(each);
   }
 
   /** A retried job is new again. The deletion of its record takes the mark back, which this does not follow. */

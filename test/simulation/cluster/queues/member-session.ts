@@ -105,8 +105,11 @@ export class MemberSession {
   }
 
   async acknowledge(decisions: readonly Decision[], isLast = false): Promise<Reply> {
-    const { version, timeoutMs } = this.#options;
-    if (isLast) this.#epoch = SHARE_SESSION_EPOCH.close;
+    const { memberId, version, timeoutMs, oracle } = this.#options;
+    if (isLast) {
+      this.#epoch = SHARE_SESSION_EPOCH.close;
+      oracle?.closing(memberId);
+    }
     const body = this.#request(decisions, []);
     const response = await this.connection
       .request(shareAcknowledgeApi, version, body, timeoutMs)

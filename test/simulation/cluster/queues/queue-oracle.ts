@@ -107,6 +107,11 @@ export class QueueOracle {
     }
   }
 
+  /** The member closes a session, and so gives up its locks. */
+  closing(memberId: string): void {
+    for (const ledger of this.#ledgers.values()) ledger.giveUp(memberId);
+  }
+
   get hasStarted(): boolean {
     return [...this.#ledgers.values()].some(({ startOffset }) => startOffset !== undefined);
   }
