@@ -1,9 +1,8 @@
 /** Finds the replicas in data directories, with what any of these directories knows to be deleted. */
 import { join } from 'node:path';
-import { TOPIC_CHARACTERS_MAX } from '../broker/partition/log/replica-directory.ts';
+import { type ReplicaFolder, replicaFolders, TOPIC_CHARACTERS_MAX } from '../broker/partition/log/replica-directory.ts';
 import type { LogStart } from '../broker/partition/log-start.ts';
 import { type Deletions, readDeletions } from '../broker/salvage/deletions-file.ts';
-import { type ReplicaFolder, replicaFolders } from '../broker/salvage/replica-files.ts';
 import { isInternalTopic } from '../kafka-protocol/internal-topics.ts';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import type { Disk } from '../std/disk.ts';

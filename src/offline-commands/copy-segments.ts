@@ -1,8 +1,10 @@
 /** Completes a replica with the segment files of another. At its start, the broker drops what its checkpoint lacks. */
+
 import { basename, dirname, join, resolve } from 'node:path';
 import { KEPT_DIRECTORY, KEPT_FOLDER } from '../broker/partition/kept/kept-files.ts';
+import { replicaFolders } from '../broker/partition/log/replica-directory.ts';
 import { type LogFile, logFiles, openLog } from '../broker/salvage/log-file.ts';
-import { intactBatches, replicaFolders } from '../broker/salvage/replica-files.ts';
+import { intactBatches } from '../broker/salvage/replica-files.ts';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import { counted } from '../std/counted.ts';
 import type { Disk } from '../std/disk.ts';

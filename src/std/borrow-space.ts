@@ -1,6 +1,4 @@
-import { type DiskFile, ifThereIsSpace } from './disk.ts';
-
-const BLOCK_BYTES = 4096;
+import { BLOCK_BYTES, type DiskFile, ifThereIsSpace } from './disk.ts';
 
 /** A file that gives up its space, down to `floorBytes`. */
 export interface Lender {

@@ -1,3 +1,8 @@
+/** The unit of atomic persistence: a sector is on disk in its old or its new form. */
+export const SECTOR_BYTES = 512;
+/** Space is allocated, and direct I/O is aligned, in blocks of this size. */
+export const BLOCK_BYTES = 4096;
+
 /**
  * The disk under the WAL and the partition files. Paths are relative to the data directory and use `/`.
  *
@@ -74,14 +79,27 @@ export function isNoSpace(error: unknown): error is DiskError {
   return error instanceof DiskError && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
 }
 
+export function isMissing(error: unknown): error is DiskError {
+  return error instanceof DiskError && error.code === 'ENOENT';
+}
+
+export async function unlessMissing<Result>(opening: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await opening;
+  } catch (error) {
+    if (isMissing(error)) return undefined;
+    throw error;
+  }
+}
+
 /** A bad sector. Readers treat it as corruption. */
-export function isUnreadable(error: unknown): boolean {
+export function isUnreadable(error: unknown): error is DiskError {
   return error instanceof DiskError && error.code === 'EIO';
 }
 
 /** The same for work that also writes, whose other errors must stop the broker. */
 export function isBadSector(error: unknown): boolean {
-  return isUnreadable(error) && (error as DiskError).operation === 'read';
+  return isUnreadable(error) && error.operation === 'read';
 }
 
 /** For a write that is not worth waiting for. False if the disk is full. */

@@ -2,7 +2,8 @@
  * Where bytes lie in a kept WAL segment (docs/internals/wal-format.md). A stamp displaces the last 8 bytes of each
  * sector, so the frame repeats them after its payload, in slots that avoid the stamps.
  */
-const SECTOR_BYTES = 512;
+import { SECTOR_BYTES } from './disk.ts';
+
 const SLOT_BYTES = 8;
 const STAMP_AT = SECTOR_BYTES - SLOT_BYTES;
 const SECTOR_SLOTS = STAMP_AT / SLOT_BYTES;

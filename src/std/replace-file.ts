@@ -1,6 +1,4 @@
-import { type Disk, ifThereIsSpace, type OpenOptions } from './disk.ts';
-
-const BLOCK_BYTES = 4096;
+import { BLOCK_BYTES, type Disk, ifThereIsSpace, type OpenOptions } from './disk.ts';
 
 /** Atomic and durable, even across a power loss. Calls for one path must not overlap. */
 export async function replaceFile(

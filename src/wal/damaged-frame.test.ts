@@ -2,8 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { makeEntries, plain, R1, R2, readAll, WalFixture } from '../../test/simulation/wal-fixture.ts';
 import { type LogIndex, logIndex, type ReplicaId, replicaId, term } from '../std/brands.ts';
+import { SECTOR_BYTES } from '../std/disk.ts';
 import { SeededRandom } from '../std/seeded-random.ts';
-import { SECTOR_BYTES, SEGMENT_DATA_POSITION } from './layout.ts';
+import { SEGMENT_DATA_POSITION } from './layout.ts';
 import type { RecoveredReplica } from './replica-storage.ts';
 import { decodeSegmentHeader } from './segment.ts';
 import type { Wal } from './wal.ts';

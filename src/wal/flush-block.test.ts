@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../std/crc32c.ts';
+import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
 import { SeededRandom } from '../std/seeded-random.ts';
 import {
   decodeFlushHeader,
@@ -12,7 +13,7 @@ import {
   restoreFromMemory,
   restoreOriginals,
 } from './flush-block.ts';
-import { BLOCK_BYTES, SECTOR_BYTES, wordsOf } from './layout.ts';
+import { wordsOf } from './layout.ts';
 import { SECTOR_STATE, Stamps } from './stamp.ts';
 
 const STORE = new Uint8Array(16).fill(7);

@@ -12,12 +12,11 @@
 import { assert } from '../std/assert.ts';
 import { crc32c } from '../std/crc32c.ts';
 import { crc32cShift, crc32cShifted, shiftedBy } from '../std/crc32c-combine.ts';
+import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
 import {
-  BLOCK_BYTES,
   FORMAT_VERSION,
   readU53,
   roundUp,
-  SECTOR_BYTES,
   SECTOR_WORDS,
   STAMP_OFFSET,
   STAMP_WORD,

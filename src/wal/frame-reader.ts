@@ -1,5 +1,6 @@
 /** Reads entries from segments. Nearby frames share one read, and each frame's checksums are verified. */
 
+import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
 import { slotBytesFor } from '../std/kept-place.ts';
 import { restoreFromMemory } from './flush-block.ts';
 import {
@@ -10,7 +11,7 @@ import {
   type FrameHeader,
   frameBodyHolds,
 } from './frame.ts';
-import { BLOCK_BYTES, roundUp, SECTOR_BYTES, viewOf } from './layout.ts';
+import { roundUp, viewOf } from './layout.ts';
 import { entriesAt } from './replay.ts';
 import type { ReplicaLog } from './replica-log.ts';
 import type { Entry } from './replica-storage.ts';

@@ -5,7 +5,7 @@
  */
 import { writeWithLoan } from '../std/borrow-space.ts';
 import type { DiskFile, OpenOptions } from '../std/disk.ts';
-import { BLOCK_BYTES } from './layout.ts';
+import { BLOCK_BYTES } from '../std/disk.ts';
 
 /** The part of the ring's file that a kept segment uses: the header, and one stamped block. */
 export const LINK_BYTES = 2 * BLOCK_BYTES;

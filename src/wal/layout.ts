@@ -1,10 +1,8 @@
 /** WAL layout (docs/internals/wal-format.md). Numbers are little-endian, and 64-bit fields hold safe integers. */
-import { assert } from '../std/assert.ts';
 
-/** The unit of atomic persistence that the format relies on: a sector is on disk in its old or its new form. */
-export const SECTOR_BYTES = 512;
-/** The unit of writing: a flush begins and ends on a block. */
-export const BLOCK_BYTES = 4096;
+import { assert } from '../std/assert.ts';
+import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
+
 /** The last bytes of each sector of a flush hold a stamp, see stamp.ts. */
 export const STAMP_BYTES = 8;
 export const STAMP_OFFSET = SECTOR_BYTES - STAMP_BYTES;

@@ -7,8 +7,10 @@
  *
  * One release runs at a time, when the allocator needs a segment or the WAL is above its limit.
  */
+
 import { assert } from '../std/assert.ts';
 import type { ReplicaId } from '../std/brands.ts';
+import { runsOf } from '../std/runs-of.ts';
 import type { Flusher } from './flusher.ts';
 import type { ReplicaLog } from './replica-log.ts';
 import { DamageError, type Entry, type WalStats } from './replica-storage.ts';
@@ -225,7 +227,7 @@ export class Reclaimer {
         const still = entries.filter(
           (entry) => isHere(replica, entry.index) && replica.termAt(entry.index) === entry.term,
         );
-        for (const run of runsOf(still)) {
+        for (const run of runsOf(still, (previous, { index }) => index === previous.index + 1)) {
           const before = segment.liveBytes;
           move(replica, run);
           stats.movedBytes += before - segment.liveBytes;
@@ -277,14 +279,4 @@ export class Reclaimer {
 function firstIndexWhere<T>(items: readonly T[], holds: (item: T) => boolean): number {
   const found = items.findIndex(holds);
   return found < 0 ? items.length : found;
-}
-
-function runsOf(entries: readonly Entry[]): Entry[][] {
-  const runs: Entry[][] = [];
-  for (const entry of entries) {
-    const run = runs.at(-1);
-    if (run !== undefined && run[run.length - 1]!.index + 1 === entry.index) run.push(entry);
-    else runs.push([entry]);
-  }
-  return runs;
 }

@@ -2,8 +2,10 @@
  * Keeps the segment bytes that recovery read until they are applied, and decodes entries from them on demand. Recovery
  * thus creates no object per entry, and keeps only the blocks with needed entries, however small those are.
  */
+
+import { BLOCK_BYTES } from '../std/disk.ts';
 import { readTrustedHeader } from './frame.ts';
-import { BLOCK_BYTES, viewOf } from './layout.ts';
+import { viewOf } from './layout.ts';
 import { entriesAt } from './replay.ts';
 import type { ReplicaLog } from './replica-log.ts';
 import type { Entry } from './replica-storage.ts';

@@ -3,19 +3,12 @@
  * flush and deletes unneeded files, so it can be interrupted and repeated.
  */
 import type { DiskFile } from '../std/disk.ts';
+import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
 import type { Log } from '../std/log.ts';
 import { decodeFlushHeader, FLUSH_FLAG, FLUSH_PAYLOAD_OFFSET, restoreOriginals } from './flush-block.ts';
 import { FRAME_HEADER_BYTES, FRAME_KIND, readTrustedHeader } from './frame.ts';
 import type { SegmentKeeper } from './kept-segment.ts';
-import {
-  BLOCK_BYTES,
-  SECTOR_BYTES,
-  SECTOR_WORDS,
-  SEGMENT_DATA_POSITION,
-  STAMP_WORD,
-  viewOf,
-  wordsOf,
-} from './layout.ts';
+import { SECTOR_WORDS, SEGMENT_DATA_POSITION, STAMP_WORD, viewOf, wordsOf } from './layout.ts';
 import { RecoveredEntries } from './recovered-entries.ts';
 import { Replay } from './replay.ts';
 import type { ReplicaLog } from './replica-log.ts';

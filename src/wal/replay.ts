@@ -7,6 +7,7 @@
  */
 import { assert, InvariantError } from '../std/assert.ts';
 import { replicaId as asReplicaId, logIndex } from '../std/brands.ts';
+import { BLOCK_BYTES } from '../std/disk.ts';
 import { FLUSH_PAYLOAD_OFFSET, type FlushHeader, restoreOriginals } from './flush-block.ts';
 import {
   CHECKPOINT_FLAG,
@@ -24,7 +25,7 @@ import {
   readHardState,
   readTrustedHeader,
 } from './frame.ts';
-import { BLOCK_BYTES, viewOf } from './layout.ts';
+import { viewOf } from './layout.ts';
 import { ReplicaLog } from './replica-log.ts';
 import type { Entry, ReplicaDamage } from './replica-storage.ts';
 import type { Segment, SegmentChain } from './segment.ts';

@@ -3,9 +3,9 @@
  * file only after the caller has given it back.
  */
 import { assert } from '../std/assert.ts';
-import { type Disk, type DiskFile, ifThereIsSpace } from '../std/disk.ts';
+import { BLOCK_BYTES, type Disk, type DiskFile, ifThereIsSpace } from '../std/disk.ts';
 import { KeptSegmentFile, type SegmentKeeper } from './kept-segment.ts';
-import { BLOCK_BYTES, SEGMENT_DATA_POSITION, wordsOf } from './layout.ts';
+import { SEGMENT_DATA_POSITION, wordsOf } from './layout.ts';
 import { encodeSegmentHeader, type SegmentHeader } from './segment.ts';
 import { Stamps } from './stamp.ts';
 

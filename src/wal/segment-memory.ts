@@ -1,6 +1,7 @@
 /** Reusable buffers for reading segments at startup. Touching fresh memory costs more than reading into it. */
 import type { Disk, DiskFile } from '../std/disk.ts';
-import { BLOCK_BYTES, roundUp } from './layout.ts';
+import { BLOCK_BYTES } from '../std/disk.ts';
+import { roundUp } from './layout.ts';
 
 export class SegmentMemory {
   readonly #disk: Disk;

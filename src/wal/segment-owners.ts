@@ -1,5 +1,4 @@
-import { type Disk, DiskError } from '../std/disk.ts';
-import { SECTOR_BYTES } from './layout.ts';
+import { type Disk, isMissing, SECTOR_BYTES } from '../std/disk.ts';
 import { decodeSegmentHeader } from './segment.ts';
 import { SEGMENT_SUFFIX } from './segment-files.ts';
 
@@ -13,7 +12,7 @@ export async function segmentOwners(disk: Pick<Disk, 'list' | 'openFile'>): Prom
       const header = decodeSegmentHeader(await file.read(0, SECTOR_BYTES).finally(() => file.close()));
       if (typeof header !== 'string') owners.push(header.storeId);
     } catch (error) {
-      if (!(error instanceof DiskError) || error.code !== 'ENOENT') throw error;
+      if (!isMissing(error)) throw error;
     }
   }
   return owners;

@@ -3,8 +3,9 @@
  * any number of replicas and any entry fit, whatever other brokers have configured. A larger segment is used once.
  */
 import { assert } from '../std/assert.ts';
+import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
 import { flushExtent, flushPayloadMax } from './flush-block.ts';
-import { BLOCK_BYTES, roundUp, SECTOR_BYTES, SEGMENT_BYTES_MAX, SEGMENT_DATA_POSITION } from './layout.ts';
+import { roundUp, SEGMENT_BYTES_MAX, SEGMENT_DATA_POSITION } from './layout.ts';
 
 const FIRST_SEGMENT_SHARE = 1 / 16;
 const FIRST_SEGMENT_BYTES_MIN = 4 * BLOCK_BYTES;

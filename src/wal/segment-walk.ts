@@ -1,8 +1,9 @@
 /** Scans a segment's bytes for valid flushes and classifies the invalid ones. Pure. */
 
+import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
 import { decodeFlushHeader, type FlushHeader, flushExtent, flushPayloadHolds } from './flush-block.ts';
 import { classifyUnfinished, type FlushEvidence, type FlushVerdict } from './flush-classification.ts';
-import { BLOCK_BYTES, SECTOR_BYTES, SEGMENT_DATA_POSITION, wordsOf } from './layout.ts';
+import { SEGMENT_DATA_POSITION, wordsOf } from './layout.ts';
 import { SECTOR_STATE, type Stamps } from './stamp.ts';
 
 /** A scanned range of the segment. Extents are listed in order of position. */

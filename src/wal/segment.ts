@@ -11,8 +11,9 @@
 
 import { crc32c } from '../std/crc32c.ts';
 import type { DiskFile } from '../std/disk.ts';
+import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
 import { KeptSegmentFile } from './kept-segment.ts';
-import { BLOCK_BYTES, FORMAT_VERSION, readU53, SECTOR_BYTES, viewOf, writeU53 } from './layout.ts';
+import { FORMAT_VERSION, readU53, viewOf, writeU53 } from './layout.ts';
 import type { LiveBytes, ReplicaLog } from './replica-log.ts';
 
 const MAGIC = 0x53574c46; // "FLWS"

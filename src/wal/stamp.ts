@@ -7,7 +7,8 @@
  * one identifies its flush.
  */
 import { crc32c } from '../std/crc32c.ts';
-import { BLOCK_BYTES, SECTOR_WORDS, STAMP_WORD } from './layout.ts';
+import { BLOCK_BYTES } from '../std/disk.ts';
+import { SECTOR_WORDS, STAMP_WORD } from './layout.ts';
 
 /** The state of a sector, relative to the flush at a given sequence and position. */
 export const SECTOR_STATE = {

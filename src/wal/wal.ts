@@ -6,6 +6,7 @@
 import { assert, InvariantError } from '../std/assert.ts';
 import { type LogIndex, type Lsn, logIndex, type ReplicaId, type Term } from '../std/brands.ts';
 import type { Disk } from '../std/disk.ts';
+import { BLOCK_BYTES } from '../std/disk.ts';
 import type { Clock, Timers } from '../std/environment.ts';
 import { Histogram, SIZE_BOUNDS_BYTES } from '../std/histogram.ts';
 import type { KeptPlace } from '../std/kept-place.ts';
@@ -16,7 +17,7 @@ import { CHECKPOINT_FLAG, FRAME_KIND, type FrameKind, HARD_STATE_BYTES, writeHar
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import type { SegmentKeeper } from './kept-segment.ts';
-import { BLOCK_BYTES, SEGMENT_BYTES_MAX, writeU53 } from './layout.ts';
+import { SEGMENT_BYTES_MAX, writeU53 } from './layout.ts';
 import { obtainSegmentFile } from './obtain-segment-file.ts';
 import { Reclaimer } from './reclaimer.ts';
 import type { RecoveredEntries } from './recovered-entries.ts';

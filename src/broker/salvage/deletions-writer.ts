@@ -4,9 +4,9 @@ import type { Disk } from '../../std/disk.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { replaceFile } from '../../std/replace-file.ts';
 import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
+import { replicaFolders } from '../partition/log/replica-directory.ts';
 import type { LogStart } from '../partition/log-start.ts';
 import { DELETIONS_FILE, type Deletions, encodeDeletions, readDeletions } from './deletions-file.ts';
-import { replicaFolders } from './replica-files.ts';
 
 const DELAY_MS = 1_000;
 

@@ -1,13 +1,11 @@
 /** Reads the partition files of a data directory without a running broker. */
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
-import { type ReplicaId, replicaId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Disk } from '../../std/disk.ts';
 import { readFile, readIfReadable } from '../../std/read-file.ts';
 import { STORED_BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { LogSegment } from '../partition/log/log-segment.ts';
 import { PartitionDamageError } from '../partition/log/partition-damage-error.ts';
-import { PARTITIONS_DIRECTORY } from '../partition/log/replica-directory.ts';
 import { BATCH_HEADER_BYTES, storedBatchFlaw, storedSizeBytes } from '../partition/log/stored-batch.ts';
 import {
   decodePartitionState,
@@ -17,26 +15,6 @@ import {
 import { type LogFile, openLog } from './log-file.ts';
 
 const READ_BYTES = 2 ** 20;
-
-export interface ReplicaFolder {
-  readonly topic: string;
-  readonly partition: number;
-  readonly replicaId: ReplicaId;
-  readonly directory: string;
-}
-
-export async function replicaFolders(disk: Disk): Promise<ReplicaFolder[]> {
-  return (await disk.list(PARTITIONS_DIRECTORY)).flatMap((name) => {
-    const [, topic, partition, id] = /^(.+)-(\d+)\.(\d+)$/.exec(name) ?? [];
-    if (topic === undefined) return [];
-    return {
-      topic,
-      partition: Number(partition),
-      replicaId: replicaId(Number(id)),
-      directory: `${PARTITIONS_DIRECTORY}/${name}`,
-    };
-  });
-}
 
 /** Ends at the first batch that is torn, corrupt or unreadable. */
 export async function* intactBatches(disk: Disk, log: LogFile, from = 0): AsyncGenerator<RecordBatch> {

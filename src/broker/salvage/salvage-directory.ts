@@ -2,6 +2,7 @@
  * The offline part of `flotilla recover --without-wal`: gives each replica a checkpoint that covers its files. It only
  * adds files. The next start creates the WAL, or discards the result if it finds the old WAL after all.
  */
+
 import { isInternalTopic } from '../../kafka-protocol/internal-topics.ts';
 import { decodeCheckpointPayload } from '../../raft/driver/replica-codec.ts';
 import { PENDING_SALVAGE_FILE } from '../../raft/identity/wal-directory.ts';
@@ -10,7 +11,12 @@ import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import { replaceFile } from '../../std/replace-file.ts';
 import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
 import { decodeMetadataState } from '../cluster/metadata/metadata-state-codec.ts';
-import { PARTITIONS_DIRECTORY, replicaDirectory } from '../partition/log/replica-directory.ts';
+import {
+  PARTITIONS_DIRECTORY,
+  type ReplicaFolder,
+  replicaDirectory,
+  replicaFolders,
+} from '../partition/log/replica-directory.ts';
 import {
   decodePartitionCheckpoint,
   encodePartitionCheckpoint,
@@ -28,7 +34,7 @@ import {
   writeCopy,
 } from './checkpoint-copy.ts';
 import { type ExtendedState, extendState } from './extend-state.ts';
-import { checkedState, type ReplicaFolder, replicaFolders } from './replica-files.ts';
+import { checkedState } from './replica-files.ts';
 
 export interface SalvagedPartition {
   readonly topic: string;

@@ -2,13 +2,12 @@
 
 import * as fs from 'node:fs';
 import { assert, violated } from '../../std/assert.ts';
-import { DiskError, type DiskFile } from '../../std/disk.ts';
+import { BLOCK_BYTES, DiskError, type DiskFile } from '../../std/disk.ts';
 import { noteBuffered } from '../tuning/buffer-scavenger.ts';
 import type { AlignedMemory } from './aligned-memory.ts';
 
 /** Buffers that one system call takes (IOV_MAX). */
 const BUFFERS_MAX = 1024;
-const BLOCK_BYTES = 4096;
 /** Direct reads go through aligned memory of this size. */
 const SCRATCH_BYTES = 1024 * 1024;
 

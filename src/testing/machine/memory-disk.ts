@@ -1,8 +1,7 @@
 import { posix } from 'node:path';
 import { assert } from '../../std/assert.ts';
-import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
+import { BLOCK_BYTES, type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
 
-const BLOCK_BYTES = 4096;
 const CAPACITY_BYTES = 2 ** 36;
 
 interface Content {

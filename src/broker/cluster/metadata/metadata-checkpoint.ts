@@ -8,7 +8,7 @@ import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { StateDamageError } from '../../../raft/state-damage-error.ts';
 import { assert } from '../../../std/assert.ts';
-import { type Disk, DiskError, type DiskFile, isUnreadable } from '../../../std/disk.ts';
+import { type Disk, type DiskFile, isMissing, isUnreadable } from '../../../std/disk.ts';
 import { parentOf, replaceFile } from '../../../std/replace-file.ts';
 
 const INLINE_BYTES_MAX = 16 * 1024;
@@ -65,7 +65,7 @@ export class MetadataCheckpointFiles {
       file = await this.#disk.openFile(path);
       return await file.read(0, bytesMax);
     } catch (error) {
-      const isDamage = error instanceof DiskError && (error.code === 'ENOENT' || isUnreadable(error));
+      const isDamage = isMissing(error) || isUnreadable(error);
       throw isDamage ? new StateDamageError(`Corruption in ${path}: ${error.message}`, { cause: error }) : error;
     } finally {
       await file?.close();

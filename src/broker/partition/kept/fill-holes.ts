@@ -3,15 +3,17 @@
  * exclusive section, because both may be waiting for the space that it frees. That is safe because a hole has only one
  * possible content, and no other writer but a repair.
  */
+
 import { writeWithLoan } from '../../../std/borrow-space.ts';
-import { DiskError, type DiskFile, isUnreadable } from '../../../std/disk.ts';
+import { DiskError, type DiskFile, isUnreadable, unlessMissing } from '../../../std/disk.ts';
+import { runsOf } from '../../../std/runs-of.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
 import { storedBatchFlaw } from '../log/stored-batch.ts';
-import { endOf, type Hole, runsOf } from './hole.ts';
+import { endOf, type Hole } from './hole.ts';
 import type { HoleMap } from './hole-map.ts';
-import { type HoleOwner, unlessMissing } from './kept-files.ts';
+import type { HoleOwner } from './kept-files.ts';
 import { holesIn, markFilled } from './map-rows.ts';
 import { readKept } from './read-kept.ts';
 

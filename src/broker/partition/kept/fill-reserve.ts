@@ -1,7 +1,7 @@
 /** Space for filling the holes of one kept file on a full disk. That file then pays it back. */
 import { writeWithLoan } from '../../../std/borrow-space.ts';
-import { type Disk, type DiskFile, ifThereIsSpace } from '../../../std/disk.ts';
-import { KEPT_DIRECTORY, unlessMissing } from './kept-files.ts';
+import { type Disk, type DiskFile, ifThereIsSpace, unlessMissing } from '../../../std/disk.ts';
+import { KEPT_DIRECTORY } from './kept-files.ts';
 
 const PATH = `${KEPT_DIRECTORY}/reserve`;
 const WRITE_BYTES = 1024 * 1024;

@@ -64,14 +64,3 @@ export function decodeHoles(bytes: Uint8Array, firstRow: number): Hole[] {
 export function endOf({ position, sizeBytes }: Pick<Hole, 'position' | 'sizeBytes'>): number {
   return position + sizeBytes;
 }
-
-/** Splits `holes` wherever one does not continue the previous one. */
-export function runsOf(holes: readonly Hole[], continues: (previous: Hole, hole: Hole) => boolean): Hole[][] {
-  const runs: Hole[][] = [];
-  for (const hole of holes) {
-    const run = runs.at(-1);
-    if (run !== undefined && continues(run.at(-1)!, hole)) run.push(hole);
-    else runs.push([hole]);
-  }
-  return runs;
-}

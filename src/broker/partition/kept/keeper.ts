@@ -3,8 +3,8 @@ import { IdentityError } from '../../../raft/identity/identity-error.ts';
 import type { DiskFile, OpenOptions } from '../../../std/disk.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
+import type { SegmentKeeper, WalLoad } from '../../../wal/kept-segment.ts';
 import { KEPT_DIRECTORY, type KeptFiles, keptIdOf, stemOf } from './kept-files.ts';
-import type { WriteLoad } from './kept-settings.ts';
 
 /** For the segments that are begun or prepared, for their reserve, and for what is written between two checks. */
 const ROOM_SEGMENTS = 4;
@@ -21,7 +21,7 @@ export interface KeeperOptions {
   freeBytes(): number;
 }
 
-export class Keeper {
+export class Keeper implements SegmentKeeper {
   readonly files: KeptFiles;
   readonly segmentBytes: number;
   /** Whether the feature level and the properties allow kept segments. */
@@ -56,7 +56,7 @@ export class Keeper {
     return this.#options.clock.monotonicMs() - this.#createdMs >= this.files.settings.idleMs;
   }
 
-  isWanted(load: WriteLoad): boolean {
+  isWanted(load: WalLoad): boolean {
     const hasId = Number.isSafeInteger(this.#nextId);
     return hasId && this.isAllowed() && this.spareBytes > 0 && this.files.settings.isHeavy(load);
   }

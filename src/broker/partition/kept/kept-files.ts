@@ -4,7 +4,7 @@
  * reused, and the last is the time of its creation.
  */
 import { LRUCache } from 'lru-cache';
-import { type Disk, DiskError, type DiskFile, ifThereIsSpace, type OpenOptions } from '../../../std/disk.ts';
+import { type Disk, type DiskFile, ifThereIsSpace, type OpenOptions, unlessMissing } from '../../../std/disk.ts';
 import { FilePool, type FileUse } from '../log/file-pool.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import { PARTITIONS_DIRECTORY } from '../log/replica-directory.ts';
@@ -192,13 +192,4 @@ export function keptIdOf(session: number, number: number): number {
 /** How the name of a kept file begins. */
 export function stemOf(id: number): string {
   return [Math.floor(id / NUMBERS), id % NUMBERS].map((part) => `${part}`.padStart(6, '0')).join('-');
-}
-
-export async function unlessMissing<Result>(opening: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await opening;
-  } catch (error) {
-    if (error instanceof DiskError && error.code === 'ENOENT') return undefined;
-    throw error;
-  }
 }

@@ -1,20 +1,13 @@
 /** When large batches stay in the WAL's segments, and for how long. The simulation draws other values. */
-const DAY_MS = 86_400_000;
-
-/** What the WAL has written since its current segment began. */
-export interface WriteLoad {
-  readonly bytesPerSecond: number;
-  readonly busyShare: number;
-  readonly largeShare: number;
-  readonly isRingWhole: boolean;
-}
+import { DAY_MS } from '../../../std/parse-time.ts';
+import type { WalLoad } from '../../../wal/kept-segment.ts';
 
 export const KEPT_SETTINGS = {
   /** A cold read needs one operation of the disk for each entry, so smaller ones are always written again. */
   entryBytesMin: 12 * 1024,
   /** For smaller batches, the rows of the map would cost too much. */
   batchBytesMin: 2 * 1024,
-  isHeavy: ({ bytesPerSecond, busyShare, largeShare, isRingWhole }: WriteLoad): boolean =>
+  isHeavy: ({ bytesPerSecond, busyShare, largeShare, isRingWhole }: WalLoad): boolean =>
     isRingWhole && bytesPerSecond >= 8e6 && busyShare >= 0.25 && largeShare >= 0.75,
   /** How often the WAL checks whether the load is still heavy, and the collector whether it has work. */
   checkMs: 2_000,

@@ -1,8 +1,10 @@
 /** Finds and changes the rows in a map's file. A missing file has no rows, and a bad sector rejects. */
-import { isUnreadable, type OpenOptions } from '../../../std/disk.ts';
-import { decodeHoles, encodeHoles, endOf, type Hole, ROW_BYTES, runsOf } from './hole.ts';
+
+import { isUnreadable, type OpenOptions, unlessMissing } from '../../../std/disk.ts';
+import { runsOf } from '../../../std/runs-of.ts';
+import { decodeHoles, encodeHoles, endOf, type Hole, ROW_BYTES } from './hole.ts';
 import type { HoleMap } from './hole-map.ts';
-import { type KeptFiles, unlessMissing } from './kept-files.ts';
+import type { KeptFiles } from './kept-files.ts';
 
 const SCAN_BLOCKS = 32;
 

@@ -1,12 +1,11 @@
 /** Reads batches from kept files, as a `.log` file would have them. What is missing there reads as zeros. */
+import { BLOCK_BYTES } from '../../../std/disk.ts';
 import { type KeptPlace, placeAfter, removeStamps, slotsEnd } from '../../../std/kept-place.ts';
 import { type PagePool, pageClassOf } from '../log/page-pool.ts';
 import { stampStoredBatch } from '../log/stored-batch.ts';
 import type { Hole } from './hole.ts';
 import type { KeptFiles } from './kept-files.ts';
 
-/** Direct reads are aligned to this. */
-const BLOCK_BYTES = 4096;
 /** Ranges that are closer than this share one read. */
 const GAP_BYTES_MAX = 32 * 1024;
 /** The base offset, length and leader epoch of a batch. */

@@ -3,7 +3,7 @@ import { isBadSector } from '../../../std/disk.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
-import { PARTITIONS_DIRECTORY } from '../log/replica-directory.ts';
+import { replicaFolders } from '../log/replica-directory.ts';
 import { type HoleMap, MAP_SUFFIX } from './hole-map.ts';
 import type { HoleOwner, KeptFiles } from './kept-files.ts';
 import { scanRows } from './map-rows.ts';
@@ -14,9 +14,7 @@ type Resources = Pick<PartitionResources, 'kept' | 'onDamage'>;
 export async function findUnowned(kept: KeptFiles): Promise<void> {
   const { disk, lastLoadedId: lastId } = kept;
   const paths: string[] = [];
-  for (const folder of await disk.list(PARTITIONS_DIRECTORY)) {
-    if (!/-\d+\.\d+$/.test(folder)) continue;
-    const directory = `${PARTITIONS_DIRECTORY}/${folder}`;
+  for (const { directory } of await replicaFolders(disk)) {
     for (const name of await disk.list(directory)) if (name.endsWith(MAP_SUFFIX)) paths.push(`${directory}/${name}`);
   }
   const owned = new Set(kept.maps.keys().map(({ path }) => path));

@@ -2,7 +2,7 @@
  * Reads whole batches from a segment file. Verifies length, magic and checksum, plus the base offset and leader epoch,
  * which Kafka's checksum omits. A batch that fails is reported as corrupt and never served.
  */
-import { DiskError, isUnreadable } from '../../../std/disk.ts';
+import { isMissing, isUnreadable, unlessMissing } from '../../../std/disk.ts';
 import type { PageOwner } from '../../../std/page-owner.ts';
 import { type LogReader, wholeLog } from '../kept/whole-log.ts';
 import type { EpochTable } from './epoch-table.ts';
@@ -334,13 +334,8 @@ async function findIndexEntry(shared: Shared, segment: LogSegment, offset: numbe
 async function loadIndex(shared: Shared, path: string, sizeBytes: number): Promise<Uint8Array | undefined> {
   const known = shared.indexes.get(path) ?? new Uint8Array(0);
   if (known.length >= sizeBytes) return known;
-  let use: Awaited<ReturnType<Shared['files']['use']>>;
-  try {
-    use = await shared.files.use(path);
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw error;
-  }
+  const use = await unlessMissing(shared.files.use(path));
+  if (use === undefined) return undefined;
   try {
     const rest = await use.file.read(known.length, sizeBytes - known.length);
     if (rest.length < sizeBytes - known.length) return undefined;
@@ -353,8 +348,4 @@ async function loadIndex(shared: Shared, path: string, sizeBytes: number): Promi
   } finally {
     use.release();
   }
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof DiskError && error.code === 'ENOENT';
 }

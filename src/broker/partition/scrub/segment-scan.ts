@@ -4,7 +4,7 @@
  * Sealed segments are read with direct I/O, which checks the disk itself and leaves the page cache to consumers.
  * Corruption is returned, not thrown, so that the caller can repair it and resume at the same position.
  */
-import { type Disk, DiskError, type DiskFile, isUnreadable } from '../../../std/disk.ts';
+import { BLOCK_BYTES, type Disk, type DiskFile, isMissing, isUnreadable } from '../../../std/disk.ts';
 import { STORED_BATCH_BYTES_MAX } from '../../../std/size-limits.ts';
 import type { KeptFiles } from '../kept/kept-files.ts';
 import { wholeLog } from '../kept/whole-log.ts';
@@ -14,8 +14,6 @@ import { type PagePool, pageClassOf } from '../log/page-pool.ts';
 import { type BatchStart, batchFlaw } from '../log/segment-reader.ts';
 import { BATCH_HEADER_BYTES, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
 
-/** Direct reads are aligned to this. */
-const BLOCK_BYTES = 4096;
 const FILE_MISSING = 'the file is missing';
 
 /** The start of the first corrupt batch. */
@@ -155,8 +153,7 @@ export class SegmentScan {
       this.#isAtEnd = from + bytes.length < to;
       return bytes.subarray(this.#position - from, to - from);
     } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      if (error.code === 'ENOENT') return FILE_MISSING;
+      if (isMissing(error)) return FILE_MISSING;
       if (isUnreadable(error)) return 'the disk cannot read it';
       throw error;
     }

@@ -1,7 +1,9 @@
 /** Chooses the recovery point for a restore, and checks its objects before anything is created. */
+
 import pMap from 'p-map';
 import { crc32c } from '../../../std/crc32c.ts';
 import type { ObjectStore } from '../../../std/object-store.ts';
+import { runsOf } from '../../../std/runs-of.ts';
 import { BackupDamageError, BackupFolder, clustersIn } from '../../bucket/backup-folder.ts';
 import { nameOf } from '../../bucket/backup-keys.ts';
 import {
@@ -169,7 +171,7 @@ export async function checkPoint(
   const flaws = await verifyNames(folder, point, 'all', (key) => corrupt.has(key));
   const problems = flaws.flatMap(({ problem, hasCopy }) => (hasCopy ? [] : problem));
   if (problems.length > 0) throw damage(point, problems);
-  await forEach(runsOf(point.rows), async (rows) => {
+  await forEach(adjacentRows(point.rows), async (rows) => {
     const { key, position } = rows[0]!.state;
     const last = rows.at(-1)!.state;
     const range = { from: position, to: last.position + last.sizeBytes };
@@ -199,22 +201,14 @@ export async function checkUnheldPoint(
 }
 
 /** Groups rows whose states are adjacent in one object, so that one request reads them all. */
-function runsOf(rows: readonly PointRow[]): PointRow[][] {
+function adjacentRows(rows: readonly PointRow[]): PointRow[][] {
   const sorted = [...rows].sort(({ state: some }, { state: other }) =>
     some.key === other.key ? some.position - other.position : some.key < other.key ? -1 : 1,
   );
-  const runs: PointRow[][] = [];
-  for (const row of sorted) {
-    const run = runs.at(-1);
-    if (run !== undefined && follows(run, row.state)) run.push(row);
-    else runs.push([row]);
-  }
-  return runs;
+  return runsOf(sorted, (last, { state }, first) => follows(first.state, last.state, state));
 }
 
-function follows(run: readonly PointRow[], { key, position, sizeBytes }: ObjectRange): boolean {
-  const first = run[0]!.state;
-  const last = run.at(-1)!.state;
+function follows(first: ObjectRange, last: ObjectRange, { key, position, sizeBytes }: ObjectRange): boolean {
   const end = last.position + last.sizeBytes;
   return last.key === key && position === end && position + sizeBytes - first.position <= READ_BYTES_MAX;
 }
