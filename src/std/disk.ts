@@ -97,11 +97,6 @@ export function isUnreadable(error: unknown): error is DiskError {
   return error instanceof DiskError && error.code === 'EIO';
 }
 
-/** The same for work that also writes, whose other errors must stop the broker. */
-export function isBadSector(error: unknown): boolean {
-  return isUnreadable(error) && error.operation === 'read';
-}
-
 /** For a write that is not worth waiting for. False if the disk is full. */
 export async function ifThereIsSpace(write: () => Promise<void>): Promise<boolean> {
   try {

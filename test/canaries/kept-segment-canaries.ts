@@ -5,6 +5,7 @@ const FILES = 'src/broker/partition/log/log-files.ts';
 const POWER = { harness: 'story', story: 'keptPowerLoss' } as const;
 const FULL = { harness: 'story', story: 'keptFullDisk' } as const;
 const ERASED = { harness: 'story', story: 'erasedRecords' } as const;
+const FORGOTTEN = { harness: 'story', story: 'forgottenMaps' } as const;
 const CORRUPT = { harness: 'story', story: 'corruptKeptFile' } as const;
 
 export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
@@ -72,7 +73,13 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     file: `${KEPT}/fill-holes.ts`,
     find: 'if (holes.length === 0) return 0;',
     replace: 'if (holes.length === 0) return 0; await markFilled(kept, map, holes);',
-    also: [{ file: `${KEPT}/map-rows.ts`, find: 'kept.count(map, hole, -1);\n}', replace: ';\n}' }],
+    also: [
+      {
+        file: `${KEPT}/map-rows.ts`,
+        find: 'if (hole.row >= map.uncountedRows) kept.count(map, hole, -1);',
+        replace: ';',
+      },
+    ],
   },
   {
     name: 'marks-not-synced',
@@ -110,7 +117,7 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     bug: 'A map is removed although some of its holes are open',
     ...POWER,
     file: `${KEPT}/survey.ts`,
-    find: 'liveBytes === 0 && !map.isClosed',
+    find: 'holes.length === 0 && !map.isClosed',
     replace: '!map.isClosed',
     also: [{ file: `${KEPT}/survey.ts`, find: 'map.liveBytes <= 0 && ', replace: '' }],
   },
@@ -160,6 +167,14 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     replace: 'false',
   },
   {
+    name: 'corrupt-file-repaired-piecemeal',
+    bug: 'Each attempt at a corrupt kept file has only one of its segments repaired',
+    ...CORRUPT,
+    file: `${KEPT}/collector.ts`,
+    find: 'damagedPath ??= path;',
+    replace: "return { kind: 'damage', path };",
+  },
+  {
     name: 'repaired-hole-stays-open',
     bug: 'Reads still go to the corrupt kept file after a repair',
     ...CORRUPT,
@@ -190,9 +205,51 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     bug: 'A missing map stays unnoticed until a scrub comes to it',
     harness: 'story',
     story: 'lostKeptFiles',
-    file: `${KEPT}/survey.ts`,
-    find: 'isDamaged ||= holes.length < map.uncountedRows - firstRow;',
+    file: `${KEPT}/map-rows.ts`,
+    find: 'map.hasLostRows ||= holes.length < to - from;',
     replace: '',
+  },
+  {
+    name: 'file-of-lost-row-collected',
+    bug: 'A kept file is removed while a map that may need it is missing',
+    ...FORGOTTEN,
+    file: `${KEPT}/fill-holes.ts`,
+    find: 'if (!map.hasLostRows) return found;',
+    replace: 'return found;',
+  },
+  {
+    name: 'missing-map-dropped',
+    bug: 'A missing map is taken for one whose holes are all filled',
+    ...FORGOTTEN,
+    file: `${KEPT}/survey.ts`,
+    find: 'if (held !== undefined) onDamage',
+    replace: 'if (false) onDamage',
+  },
+  {
+    name: 'lost-row-holds-for-ever',
+    bug: 'A lost row keeps its kept files although its batch is repaired',
+    harness: 'story',
+    story: 'lostRow',
+    file: `${KEPT}/lost-rows.ts`,
+    find: 'if (result.isWhole) map.repairedRows = lostRows;',
+    replace: '',
+  },
+  {
+    name: 'failed-repair-frees-lost-row',
+    bug: 'A lost row counts as repaired although no replica had its batch',
+    ...FORGOTTEN,
+    file: `${KEPT}/lost-rows.ts`,
+    find: 'if (result.isWhole) map.repairedRows',
+    replace: 'map.repairedRows',
+  },
+  {
+    name: 'bad-sector-spoils-neighbours',
+    bug: 'A bad sector in a deleted batch makes the live ones beside it count as corrupt',
+    harness: 'story',
+    story: 'unreadableDeletedBatch',
+    file: `${KEPT}/fill-holes.ts`,
+    find: 'if (!(await tryRead(resources, [part]))) part.target.fill(0);',
+    replace: ';',
   },
   {
     name: 'kept-flush-waits-for-space',

@@ -17,7 +17,7 @@ const ADVICE: Record<Obstacle['kind'], (path: string) => Pick<Finding, 'cause' |
     remedy: 'Check that the volume has space and responds',
   }),
   damage: (path) => ({
-    cause: `Batches of ${path} are corrupt or unreadable, and no other replica has repaired them`,
+    cause: `Batches of ${path}, or rows of the .map beside it, are corrupt or missing, and no other replica has repaired them`,
     remedy:
       'Start the brokers with the other replicas. If there are none, trim the partition or wait for its retention',
   }),

@@ -3,7 +3,7 @@
  * filled and synced, or is in a segment that no checkpoint names any more. So a crash at any step loses nothing.
  */
 import { BackgroundTask } from '../../../std/background-task.ts';
-import { isBadSector, isNoSpace } from '../../../std/disk.ts';
+import { isNoSpace } from '../../../std/disk.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
 import { fillHoles } from './fill-holes.ts';
@@ -178,6 +178,7 @@ export class Collector {
     const { kept, onDamage } = resources;
     const before = this.#unownedFor(keptId);
     if (before !== undefined) return before;
+    let damagedPath: string | undefined;
     for (const [map, { segment, log }] of kept.maps) {
       if (!covers(map, keptId) || this.#isStopped) continue;
       const path = segment.logPath;
@@ -188,11 +189,13 @@ export class Collector {
         this.totals.filledBytes += filledBytes;
       } catch (error) {
         if (isNoSpace(error) && error.operation !== 'sync') return { kind: 'space', path };
-        if (error instanceof PartitionDamageError) onDamage(error, log.directory);
-        else if (!isBadSector(error)) throw error;
-        return { kind: 'damage', path };
+        if (!(error instanceof PartitionDamageError)) throw error;
+        // A corrupt file touches many segments, and each would otherwise wait for a retry of its own.
+        onDamage(error, log.directory);
+        damagedPath ??= path;
       }
     }
+    if (damagedPath !== undefined) return { kind: 'damage', path: damagedPath };
     // A log may have been closed meanwhile.
     return this.#unownedFor(keptId);
   }

@@ -12,10 +12,11 @@ import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
 import { storedBatchFlaw } from '../log/stored-batch.ts';
 import { endOf, type Hole } from './hole.ts';
-import type { HoleMap } from './hole-map.ts';
+import { covers, type HoleMap } from './hole-map.ts';
 import type { HoleOwner } from './kept-files.ts';
+import { LOST_ROW, readWholeMap } from './lost-rows.ts';
 import { holesIn, markFilled } from './map-rows.ts';
-import { readKept } from './read-kept.ts';
+import { type HolePart, readKept } from './read-kept.ts';
 
 export interface Filling {
   readonly resources: Pick<PartitionResources, 'kept' | 'syncs' | 'budgets' | 'readPages'>;
@@ -26,11 +27,11 @@ export interface Filling {
   readonly reserve: DiskFile | undefined;
 }
 
-/** Returns the bytes written. Rejects with a {@link PartitionDamageError}, or if the disk is full or unreadable. */
+/** Returns the bytes written. Rejects with a {@link PartitionDamageError}, or if the disk is full. */
 export async function fillHoles(filling: Filling, keptId: number): Promise<number> {
   const { resources, map, segment } = filling;
   const { kept, budgets, syncs } = resources;
-  const holes = await holesIn(kept, map, keptId);
+  const holes = await holesToFill(filling, keptId);
   if (holes.length === 0) return 0;
   const file = await unlessMissing(kept.disk.openFile(segment.logPath, { failsWithoutSpace: true }));
   try {
@@ -46,6 +47,14 @@ export async function fillHoles(filling: Filling, keptId: number): Promise<numbe
   }
   await markFilled(kept, map, holes, { failsWithoutSpace: true });
   return sizeOf(holes);
+}
+
+async function holesToFill({ resources: { kept }, map, segment }: Filling, keptId: number): Promise<readonly Hole[]> {
+  const found = await holesIn(kept, map, keptId);
+  if (!map.hasLostRows) return found;
+  const { holes, held } = await readWholeMap(kept, map, ({ place }) => place.keptId === keptId);
+  if (held !== undefined && covers(held, keptId)) throw new PartitionDamageError(segment.logPath, LOST_ROW);
+  return holes;
 }
 
 async function copy(filling: Filling, file: DiskFile, holes: readonly Hole[]): Promise<void> {
@@ -67,10 +76,9 @@ async function readBatches({ resources, segment, log }: Filling, holes: readonly
     at += hole.sizeBytes;
     return { hole, from: 0, target: bytes.subarray(at - hole.sizeBytes, at) };
   });
-  await readKept(resources.kept, parts, { isDirect: true, pool: resources.readPages }).catch((error: unknown) => {
-    // The checks below find what could not be read.
-    if (!isUnreadable(error)) throw error;
-  });
+  // A bad sector spoils the whole read. The check below finds the batches that cannot be read alone either.
+  if (!(await tryRead(resources, parts)))
+    for (const part of parts) if (!(await tryRead(resources, [part]))) part.target.fill(0);
   for (const { hole, target } of parts) {
     const flaw = storedBatchFlaw(target, 0, target.length);
     // No repair would ever come for a batch that is deleted.
@@ -78,6 +86,16 @@ async function readBatches({ resources, segment, log }: Filling, holes: readonly
       throw new PartitionDamageError(segment.logPath, `at position ${hole.position} in a kept file, ${flaw}`);
   }
   return parts.map(({ target }) => target);
+}
+
+async function tryRead({ kept, readPages: pool }: Filling['resources'], parts: readonly HolePart[]): Promise<boolean> {
+  try {
+    await readKept(kept, parts, { isDirect: true, pool });
+    return true;
+  } catch (error) {
+    if (isUnreadable(error)) return false;
+    throw error;
+  }
 }
 
 function stepsOf(holes: readonly Hole[], stepBytes: number): Hole[][] {

@@ -34,6 +34,10 @@ export class HoleMap implements KeptRange {
   uncountedRows: number;
   /** The counted bytes of holes that are not filled. It guides the collector, but never decides what is safe. */
   liveBytes = 0;
+  /** A read has met rows that are corrupt, unreadable or missing. */
+  hasLostRows = false;
+  /** So many rows were lost when a repair last found all batches of the segment. */
+  repairedRows = 0;
   /** Its file may be gone, or belong to another segment. */
   isClosed = false;
   /** Names its blocks in the cache. It is replaced when rows change. */

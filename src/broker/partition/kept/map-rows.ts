@@ -1,6 +1,7 @@
-/** Finds and changes the rows in a map's file. A missing file has no rows, and a bad sector rejects. */
+/** Finds and changes the rows in a map's file. Rows that are corrupt, unreadable or missing are left out. */
 
-import { isUnreadable, type OpenOptions, unlessMissing } from '../../../std/disk.ts';
+import { type OpenOptions, unlessMissing } from '../../../std/disk.ts';
+import { readIfReadable } from '../../../std/read-file.ts';
 import { runsOf } from '../../../std/runs-of.ts';
 import { decodeHoles, encodeHoles, endOf, type Hole, ROW_BYTES } from './hole.ts';
 import type { HoleMap } from './hole-map.ts';
@@ -8,28 +9,19 @@ import type { KeptFiles } from './kept-files.ts';
 
 const SCAN_BLOCKS = 32;
 
-/** Returns the valid rows of a block. */
-type ReadBlock = (block: number) => Promise<readonly Hole[]>;
-
-/** The open holes that overlap a range of the `.log` file. Those in a bad sector are left out, like corrupt ones. */
+/** The open holes that overlap a range of the `.log` file. */
 export async function holesBetween(kept: KeptFiles, map: HoleMap, from: number, to: number): Promise<Hole[]> {
-  const read: ReadBlock = (block) =>
-    readBlock(kept, map, block).catch((error: unknown) => {
-      if (isUnreadable(error)) return [];
-      throw error;
-    });
   const compare = (hole: Hole): number => (endOf(hole) <= from ? -1 : hole.position >= to ? 1 : 0);
   const { writtenRows } = map;
   const unwritten = map.unwritten.filter((hole) => compare(hole) === 0);
   // Those may reach the file during the search.
-  const written = (await search(read, blockCount(kept, map), compare)).filter(({ row }) => row < writtenRows);
+  const written = (await search(kept, map, compare)).filter(({ row }) => row < writtenRows);
   return [...written, ...unwritten];
 }
 
 /** The open holes in the file that one kept file stands for. */
 export function holesIn(kept: KeptFiles, map: HoleMap, keptId: number): Promise<Hole[]> {
-  const read: ReadBlock = (block) => readBlock(kept, map, block);
-  return search(read, blockCount(kept, map), ({ place }) => place.keptId - keptId);
+  return search(kept, map, ({ place }) => place.keptId - keptId);
 }
 
 /** Yields the rows `from` … `to` − 1 in pieces, the last ones first, and leaves the cache alone. */
@@ -72,36 +64,29 @@ export async function uncount(kept: KeptFiles, map: HoleMap): Promise<void> {
   const [from, to] = [map.uncountedRows, map.writtenRows];
   map.uncountedRows = 0;
   for (const hole of map.unwritten) kept.count(map, hole, -1);
-  try {
-    for await (const { holes } of scanRows(kept, map, from, to)) for (const hole of holes) kept.count(map, hole, -1);
-  } catch (error) {
-    if (!isUnreadable(error)) throw error;
-  }
+  for await (const { holes } of scanRows(kept, map, from, to)) for (const hole of holes) kept.count(map, hole, -1);
 }
 
 /** `compare` is negative for a hole before the wanted ones, and positive for one after them. */
-async function search(read: ReadBlock, blocks: number, compare: (hole: Hole) => number): Promise<Hole[]> {
+async function search(kept: KeptFiles, map: HoleMap, compare: (hole: Hole) => number): Promise<Hole[]> {
+  const blocks = Math.ceil(map.writtenRows / kept.settings.blockRows);
   let low = 0;
   for (let high = blocks; low < high;) {
     const middle = (low + high) >> 1;
-    const last = (await read(middle)).at(-1);
+    const last = (await readBlock(kept, map, middle)).at(-1);
     // A block without a valid row says nothing, so the search goes on before it.
     if (last !== undefined && compare(last) < 0) low = middle + 1;
     else high = middle;
   }
   const found: Hole[] = [];
   for (let block = low; block < blocks; block++) {
-    for (const hole of await read(block)) {
+    for (const hole of await readBlock(kept, map, block)) {
       const order = compare(hole);
       if (order > 0) return found;
       if (order === 0 && !hole.isFilled) found.push(hole);
     }
   }
   return found;
-}
-
-function blockCount({ settings }: KeptFiles, map: HoleMap): number {
-  return Math.ceil(map.writtenRows / settings.blockRows);
 }
 
 async function readBlock(kept: KeptFiles, map: HoleMap, block: number): Promise<readonly Hole[]> {
@@ -117,10 +102,13 @@ async function readBlock(kept: KeptFiles, map: HoleMap, block: number): Promise<
 
 async function readRows(kept: KeptFiles, map: HoleMap, from: number, to: number): Promise<Hole[]> {
   const use = await kept.useMap(map);
-  if (use === undefined) return [];
-  try {
-    return decodeHoles(await use.file.read(from * ROW_BYTES, (to - from) * ROW_BYTES), from);
-  } finally {
-    use.release();
-  }
+  const bytes = use && (await readIfReadable(use.file, from * ROW_BYTES, (to - from) * ROW_BYTES).finally(use.release));
+  const { blockRows } = kept.settings;
+  const nextBlock = from - (from % blockRows) + blockRows;
+  // A bad sector must cost a scan no more rows than it costs a read.
+  if (use !== undefined && bytes === undefined && nextBlock < to)
+    return [...(await readRows(kept, map, from, nextBlock)), ...(await readRows(kept, map, nextBlock, to))];
+  const holes = bytes === undefined ? [] : decodeHoles(bytes, from);
+  map.hasLostRows ||= holes.length < to - from;
+  return holes;
 }

@@ -1,11 +1,12 @@
 /** Brings the broker's knowledge of kept files up to date. After a start it reads all maps, in the background. */
-import { isBadSector } from '../../../std/disk.ts';
+
 import type { LogSegment } from '../log/log-segment.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
 import { replicaFolders } from '../log/replica-directory.ts';
 import { type HoleMap, MAP_SUFFIX } from './hole-map.ts';
 import type { HoleOwner, KeptFiles } from './kept-files.ts';
+import { LOST_ROW, readWholeMap } from './lost-rows.ts';
 import { scanRows } from './map-rows.ts';
 
 type Resources = Pick<PartitionResources, 'kept' | 'onDamage'>;
@@ -30,12 +31,8 @@ export async function survey(resources: Resources, isStopped: () => boolean): Pr
   for (const file of kept.byId.values()) file.sizeBytes ??= (await kept.disk.sizeOf(file.path)) ?? 0;
   for (const [map, { segment, log }] of kept.maps) {
     if (isStopped()) return;
-    try {
-      if (map.uncountedRows > 0) await count(resources, map, segment, log);
-      if (map.liveBytes <= 0 && segment.isSealed && !segment.isDropped) await dropIfFilled(kept, map, segment, log);
-    } catch (error) {
-      if (!isBadSector(error)) throw error;
-    }
+    if (map.uncountedRows > 0) await count(resources, map, segment, log);
+    if (map.liveBytes <= 0 && segment.isSealed && !segment.isDropped) await dropIfFilled(resources, map, segment, log);
   }
 }
 
@@ -47,24 +44,27 @@ async function count({ kept, onDamage }: Resources, map: HoleMap, segment: LogSe
   for await (const { firstRow, holes } of scanRows(kept, map, 0, map.uncountedRows)) {
     // The segment is being removed.
     if (map.uncountedRows === 0) return;
-    isDamaged ||= holes.length < map.uncountedRows - firstRow;
     map.uncountedRows = firstRow;
     for (const hole of holes) {
       kept.count(map, hole, 1);
       isDamaged ||= !hole.isFilled && !kept.byId.has(hole.place.keptId);
     }
   }
-  if (isDamaged)
+  if (isDamaged || map.hasLostRows)
     onDamage(new PartitionDamageError(segment.logPath, 'a kept file or a row of its map is lost'), log.directory);
 }
 
 /** The counts are only a guide, so it reads the rows again. */
-async function dropIfFilled(kept: KeptFiles, map: HoleMap, segment: LogSegment, log: HoleOwner): Promise<void> {
+async function dropIfFilled(
+  { kept, onDamage }: Resources,
+  map: HoleMap,
+  segment: LogSegment,
+  log: HoleOwner,
+): Promise<void> {
   // A running checkpoint may name rows that it has yet to sync.
   if (map.unwritten.length > 0 || segment.unsynced !== undefined) return;
-  let liveBytes = 0;
-  for await (const { holes } of scanRows(kept, map, 0, map.writtenRows))
-    for (const { isFilled, sizeBytes } of holes) liveBytes += isFilled ? 0 : sizeBytes;
-  map.liveBytes = liveBytes;
-  if (liveBytes === 0 && !map.isClosed && !segment.isDropped) log.dropMap(segment);
+  const { holes, held } = await readWholeMap(kept, map, () => true);
+  map.liveBytes = holes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  if (held !== undefined) onDamage(new PartitionDamageError(segment.logPath, LOST_ROW), log.directory);
+  else if (holes.length === 0 && !map.isClosed && !segment.isDropped) log.dropMap(segment);
 }

@@ -5,11 +5,13 @@
  * not touch the Raft log, term or vote, and discards nothing before its replacement has arrived. So replicas that are
  * corrupt at different positions can repair each other. A repair torn by a crash is detected again.
  */
+
 import type { RaftGroup, RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import type { Log } from '../../../std/log.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { rebuildSegment } from '../compaction/rebuild-segment.ts';
+import { withLostRows } from '../kept/lost-rows.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
@@ -111,7 +113,10 @@ export class PartitionRepair {
     fromOffset = 0,
   ): Promise<Walk> {
     const offset = Math.max(fromOffset, target.log.commonStartOffset);
-    return this.walk(target, segment, visit, await startAt(this.#options.resources, segment, offset));
+    const { resources } = this.#options;
+    return withLostRows(resources.kept, fromOffset <= segment.baseOffset ? segment.holes : undefined, async () =>
+      this.walk(target, segment, visit, await startAt(resources, segment, offset)),
+    );
   }
 
   /**

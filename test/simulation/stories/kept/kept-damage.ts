@@ -1,7 +1,9 @@
 /** Kept files and maps are corrupted or lost. */
+import { decodeHoles, ROW_BYTES } from '../../../../src/broker/partition/kept/hole.ts';
 import { loseWal, recover } from '../../cluster/recovery-operator.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { problemsAt } from '../problems-at.ts';
+import { deleteRecords } from '../tiered-topic.ts';
 import { KeptStage, STEP_MS } from './kept-stage.ts';
 
 const TOPICS = ['some', 'other'];
@@ -16,7 +18,7 @@ export async function lostKeptFiles(seed: number): Promise<void> {
   const released = stage.releasedPaths();
   await stage.step(node.stop());
   stage.damaged.add(node.brokerId);
-  const maps = node.disk.paths().filter((path) => path.endsWith('.map'));
+  const maps = stage.mapPaths();
   for (const path of random.shuffle(seed % 2 === 0 ? maps : released).slice(0, 3)) node.disk.loseFile(path);
   await stage.startNode();
   await stage.time.runFor(10_000);
@@ -32,16 +34,8 @@ export async function forgottenKeptFiles(seed: number): Promise<void> {
   const { node, random } = stage;
   await stage.begin(TOPICS);
   await stage.write(TOPICS, 100);
-  const takeAway = (paths: readonly string[]): (() => Promise<void>) => {
-    const files = paths.map((path) => [path, node.disk.readBytes(path)] as const);
-    for (const path of paths) node.disk.loseFile(path);
-    return async () => {
-      for (const [path, bytes] of files) node.disk.createFile(path).damage(0, bytes);
-      await stage.startNode();
-    };
-  };
   node.crash(random, false);
-  const putAllBack = takeAway(stage.keptPaths());
+  const putAllBack = takeAway(stage, stage.keptPaths());
   let refusal = '';
   stage.onFailed = (_, error) => {
     refusal = `${error}`;
@@ -57,7 +51,7 @@ export async function forgottenKeptFiles(seed: number): Promise<void> {
   const released = stage.releasedPaths();
   await stage.step(node.stop());
   stage.damaged.add(node.brokerId);
-  const putBack = takeAway(released);
+  const putBack = takeAway(stage, released);
   await stage.startNode();
   await stage.time.runFor(15_000);
   if (!(await problemsAt(stage, node)).some(({ code }) => code === 'kept-segments-missing'))
@@ -71,8 +65,9 @@ export async function forgottenKeptFiles(seed: number): Promise<void> {
 export async function corruptKeptFile(seed: number): Promise<void> {
   const stage = new KeptStage(seed, {}, NO_SCRUB);
   const { node, random, time } = stage;
-  await stage.begin(TOPICS, [1, 2, 3]);
-  await stage.write(TOPICS, 120);
+  const topics = ['a', 'b', 'c', 'd', 'e', 'f'];
+  await stage.begin(topics, [1, 2, 3]);
+  await stage.write(topics, 40);
   const path = random.pick(stage.releasedPaths());
   stage.damaged.add(node.brokerId);
   node.disk.damage(path, 20_000, random.bytes(60_000));
@@ -84,7 +79,69 @@ export async function corruptKeptFile(seed: number): Promise<void> {
   if (!stuck?.cause.includes('corrupt')) throw new Violation('Doctor does not say why the file stays');
   for (const other of stage.nodes.slice(1)) other.start();
   await stage.until(() => !stage.keptPaths().includes(path), 4 * STEP_MS, 'A repaired kept file stays');
+  for (const topic of topics) await stage.expectRecords(topic);
+}
+
+/** The only replica starts without its maps, so that nothing seems to need its kept files. Then the maps come back. */
+export async function forgottenMaps(seed: number): Promise<void> {
+  const stage = new KeptStage(seed, {}, NO_SCRUB);
+  const { node } = stage;
+  await stage.begin(TOPICS);
+  await stage.write(TOPICS, 120);
+  await stage.step(node.stop());
+  stage.damaged.add(node.brokerId);
+  const putBack = takeAway(stage, stage.mapPaths());
+  await stage.startNode();
+  await stage.time.runFor(70_000);
+  const stuck = (await problemsAt(stage, node)).find(({ code }) => code === 'dead-bytes-stuck');
+  await stage.step(node.stop());
+  await putBack();
   for (const topic of TOPICS) await stage.expectRecords(topic);
+  if (!stuck?.cause.includes('.map')) throw new Violation('Doctor does not name the maps');
+}
+
+/** A row of a map is corrupt or unreadable for good. Its file stays until the repair, and then all files go. */
+export async function lostRow(seed: number): Promise<void> {
+  const stage = new KeptStage(seed, {}, NO_SCRUB);
+  const { node, random } = stage;
+  await stage.begin(TOPICS, [1, 2, 3]);
+  await stage.write(TOPICS, 120);
+  const released = stage.releasedPaths();
+  const { path, hole } = random.pick(releasedHoles(stage));
+  const keptPath = node.keptFiles!.byId.get(hole.place.keptId)!.path;
+  await stage.step(node.stop());
+  stage.damaged.add(node.brokerId);
+  if (seed % 2 === 0) node.disk.flipBit(path, hole.row * ROW_BYTES, 0);
+  else breakSector(stage, path, hole.row * ROW_BYTES);
+  await stage.startNode();
+  for (const other of stage.nodes.slice(1)) other.crash(random, false);
+  await stage.time.runFor(5_000);
+  node.jumpClock(10 * 86_400_000);
+  await stage.time.runFor(5_000);
+  const isRepaired = node.disk.readBytes(path.replace('.map', '.log'), hole.position, 16).some((byte) => byte > 0);
+  if (!isRepaired && !stage.keptPaths().includes(keptPath)) throw new Violation('The file of a lost row is removed');
+  for (const other of stage.nodes.slice(1)) other.start();
+  const isCollected = (): boolean => !stage.keptPaths().some((each) => released.includes(each));
+  await stage.until(isCollected, 4 * STEP_MS, 'Kept files stay after the repair');
+  for (const topic of TOPICS) await stage.expectRecords(topic);
+}
+
+/** A deleted batch of the only replica is in a bad sector, and live ones are filled in the same step. */
+export async function unreadableDeletedBatch(seed: number): Promise<void> {
+  const stage = new KeptStage(seed, {}, NO_SCRUB);
+  const { node } = stage;
+  await stage.begin(['some']);
+  await stage.configure('some', { 'segment.bytes': `${2 ** 24}` });
+  await stage.write(['some'], 200);
+  await stage.restart();
+  await stage.until(() => stage.leaderOf('some') !== undefined, STEP_MS, 'The topic has no leader');
+  const [first, , , live] = releasedHoles(stage).map(({ hole }) => hole);
+  const { path } = node.keptFiles!.byId.get(first!.place.keptId)!;
+  await stage.retry(() => deleteRecords(stage, live!.baseOffset, 'some'), STEP_MS, 'Nothing is deleted');
+  stage.damaged.add(node.brokerId);
+  breakSector(stage, path, first!.place.position);
+  node.jumpClock(10 * 86_400_000);
+  await stage.until(() => !stage.keptPaths().includes(path), STEP_MS, 'A deleted batch holds its kept file');
 }
 
 /** While a recovery is under way, no replica has opened its files, so no kept file seems to be needed. */
@@ -105,4 +162,33 @@ export async function keptWithoutWal(seed: number): Promise<void> {
   await stage.write(TOPICS, 60);
   for (const topic of TOPICS) await stage.expectRecords(topic);
   await stage.expectCollected();
+}
+
+/** Returns the function that puts the files back and starts the broker. */
+function takeAway(stage: KeptStage, paths: readonly string[]): () => Promise<void> {
+  const { disk } = stage.node;
+  const files = paths.map((path) => [path, disk.readBytes(path)] as const);
+  for (const path of paths) disk.loseFile(path);
+  return async () => {
+    for (const [path, bytes] of files) disk.createFile(path).damage(0, bytes);
+    await stage.startNode();
+  };
+}
+
+/** The holes in files that the WAL has released, with the paths of their maps. */
+function releasedHoles(stage: KeptStage) {
+  const { disk, keptFiles } = stage.node;
+  return stage
+    .mapPaths()
+    .flatMap((path) => decodeHoles(disk.readBytes(path), 0).map((hole) => ({ path, hole })))
+    .filter(({ hole }) => keptFiles!.byId.get(hole.place.keptId)?.isInWal === false);
+}
+
+function breakSector({ node: { disk } }: KeptStage, badPath: string, at: number): void {
+  const usual = disk.onOperation;
+  disk.onOperation = (operation) => {
+    const { kind, path, position, length } = operation;
+    const isHit = kind === 'read' && path === badPath && position <= at && at < position + length;
+    return isHit ? { error: 'EIO' } : usual(operation);
+  };
 }

@@ -30,7 +30,7 @@ export class KeptStage extends StoryCluster {
   readonly #sent = new Map<string, { readonly values: Buffer[]; acknowledged: number }>();
 
   constructor(seed: number, plan: Partial<KeptPlan> = {}, properties: Readonly<Record<string, string>> = {}) {
-    super(seed, undefined, { 'disk.check.interval.ms': '100', ...properties });
+    super(seed, undefined, { 'disk.check.interval.ms': '100', 'log.segment.bytes': '100000', ...properties });
     this.kept = { ...PLAN, ...plan };
   }
 
@@ -70,6 +70,10 @@ export class KeptStage extends StoryCluster {
 
   keptPaths(node = this.node): string[] {
     return node.disk.paths().filter(isKeptPath);
+  }
+
+  mapPaths(): string[] {
+    return this.node.disk.paths().filter((path) => path.endsWith('.map'));
   }
 
   /** The kept files that the WAL has released. */

@@ -1,7 +1,15 @@
 /** Scripted scenarios for large batches that stay in kept WAL segments. */
 import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
 import { Violation } from '../../raft-oracle.ts';
-import { corruptKeptFile, forgottenKeptFiles, keptWithoutWal, lostKeptFiles } from './kept-damage.ts';
+import {
+  corruptKeptFile,
+  forgottenKeptFiles,
+  forgottenMaps,
+  keptWithoutWal,
+  lostKeptFiles,
+  lostRow,
+  unreadableDeletedBatch,
+} from './kept-damage.ts';
 import { keptFullDisk } from './kept-full-disk.ts';
 import { keptPowerLoss } from './kept-power-loss.ts';
 import { KeptStage, STEP_MS } from './kept-stage.ts';
@@ -12,6 +20,9 @@ export const KEPT_STORIES = {
   lostKeptFiles,
   forgottenKeptFiles,
   corruptKeptFile,
+  forgottenMaps,
+  lostRow,
+  unreadableDeletedBatch,
   keptWithoutWal,
   erasedRecords,
   keptBelowLevel,
@@ -116,6 +127,7 @@ async function droppedHoles(seed: number): Promise<void> {
   const { node } = stage;
   const { disk } = node;
   await stage.begin(['topic']);
+  await stage.configure('topic', { 'segment.bytes': `${2 ** 24}` });
   await stage.write(['topic'], 100, 2);
   await stage.restart();
   const usual = disk.onOperation;
