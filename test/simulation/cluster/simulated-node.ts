@@ -42,7 +42,7 @@ export interface SimulatedNodeOptions {
   readonly clients: SimulatedClientNetwork;
   readonly random: SeededRandom;
   readonly brokerId: number;
-  /** Broker properties other than addresses. `overrides` can go below the minimums of a properties file. */
+  /** Broker properties other than addresses. `overrides` can go below the minimums of a properties file, but reach no topic. */
   readonly properties: Readonly<Record<string, string>>;
   readonly overrides: Partial<BrokerConfig>;
   /** Undefined: clients are anonymous. */

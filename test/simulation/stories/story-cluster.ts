@@ -136,7 +136,6 @@ export class StoryCluster {
         overrides: {
           'wal.segment.bytes': 128 * KIB,
           'wal.max.bytes': Number(properties['wal.max.bytes'] ?? 768 * KIB),
-          'log.segment.bytes': 8 * KIB,
           ...stage?.backup.plan.overrides,
           get 'broker.host'() {
             return hosts.get(id);
