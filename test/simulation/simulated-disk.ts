@@ -46,6 +46,9 @@ export interface DiskFault {
   readonly halt?: boolean;
 }
 
+/** No test fills a disk of this size. */
+const ENDLESS_BYTES = 2 ** 40;
+
 type Entry = SimulatedFile | 'directory';
 type Names = Map<string, Entry>;
 /** One atomic change of names, in the directories given. */
@@ -83,7 +86,7 @@ export class SimulatedDisk {
   constructor(time: SimulatedTime, options: SimulatedDiskOptions = {}) {
     this.#time = time;
     this.random = new SeededRandom(options.seed ?? 0);
-    this.capacityBytes = options.capacityBytes ?? 2 ** 40;
+    this.capacityBytes = options.capacityBytes ?? ENDLESS_BYTES;
     this.#latencyMs =
       options.latencyMs ?? ((operation, random) => (operation.kind === 'sync' ? 0.1 : 0.01) * (0.5 + random.next()));
   }
@@ -211,6 +214,10 @@ export class SimulatedDisk {
   }
 
   // Called by the mount.
+
+  hasRoomFor(bytes: number): boolean {
+    return this.capacityBytes >= ENDLESS_BYTES || this.usedBytes + bytes <= this.capacityBytes;
+  }
 
   /** Counts and hashes an operation and asks the hook. */
   begin(

@@ -63,7 +63,22 @@ export class SimulatedFile {
   }
 
   read(position: number, length: number): Uint8Array {
-    return readPages(this.#pages, this.#size, position, length);
+    const bytes = new Uint8Array(Math.max(0, Math.min(length, this.#size - position)));
+    this.readInto(position, bytes);
+    return bytes;
+  }
+
+  /** Returns the number of bytes read. */
+  readInto(position: number, bytes: Uint8Array): number {
+    const end = Math.max(position, Math.min(this.#size, position + bytes.length));
+    for (let from = position; from < end;) {
+      const within = from % PAGE_BYTES;
+      const length = Math.min(end - from, PAGE_BYTES - within);
+      const content = this.#pages.get((from - within) / PAGE_BYTES) ?? ZERO_PAGE;
+      bytes.set(length === PAGE_BYTES ? content : content.subarray(within, within + length), from - position);
+      from += length;
+    }
+    return end - position;
   }
 
   write(position: number, given: Uint8Array): void {
@@ -219,20 +234,6 @@ export class SimulatedFile {
 
 function countSectors(position: number, length: number): number {
   return Math.ceil((position + length) / SECTOR_BYTES) - Math.floor(position / SECTOR_BYTES);
-}
-
-function readPages(pages: ReadonlyMap<number, Uint8Array>, size: number, position: number, length: number): Uint8Array {
-  const end = Math.min(size, position + length);
-  const result = new Uint8Array(Math.max(0, end - position));
-  for (let page = Math.floor(position / PAGE_BYTES); page * PAGE_BYTES < end; page++) {
-    const content = pages.get(page);
-    if (content === undefined || content === ZERO_PAGE) continue;
-    const start = page * PAGE_BYTES;
-    const from = Math.max(position, start);
-    const to = Math.min(end, start + PAGE_BYTES);
-    result.set(content.subarray(from - start, to - start), from - position);
-  }
-  return result;
 }
 
 function truncatePages(pages: Map<number, Uint8Array>, size: number): void {

@@ -166,8 +166,7 @@ export class SimulatedMount implements Disk {
   /** Refuses a write that does not fit, as a full disk does. */
   reserve(file: SimulatedFile, path: string, position: number, length: number): void {
     const growth = file.growth(position, length);
-    if (growth > 0 && this.#disk.usedBytes + growth > this.#disk.capacityBytes)
-      throw new DiskError('write', path, 'ENOSPC');
+    if (growth > 0 && !this.#disk.hasRoomFor(growth)) throw new DiskError('write', path, 'ENOSPC');
   }
 }
 
@@ -212,11 +211,7 @@ class SimulatedHandle implements DiskFile {
 
   async readInto(position: number, bytes: Uint8Array): Promise<number> {
     this.#check(position, bytes.length, 0);
-    return this.#mount.operate('read', this.path, position, bytes.length, () => {
-      const read = this.#file.read(position, bytes.length);
-      bytes.set(read);
-      return read.length;
-    });
+    return this.#mount.operate('read', this.path, position, bytes.length, () => this.#file.readInto(position, bytes));
   }
 
   async sync(): Promise<void> {
