@@ -21,6 +21,7 @@ export interface VolumeRun {
   readonly volumes: readonly LimitedVolume[];
   readonly partitions: number;
   readonly batchBytes: number;
+  readonly segmentBytesMin: number;
   readonly seconds: number;
   /** What retention keeps on a broker, and the size of a backlog. */
   readonly keptBytes: number;
@@ -30,8 +31,6 @@ type Topic = TopicLeaders & { readonly topic: string };
 
 const REPLICAS = 3;
 const WARM_UP_MS = 2_000;
-/** With smaller segments, creating files would cost more than writing them. */
-const SEGMENT_BYTES_MIN = 8e6;
 
 export const WORKLOADS = {
   /** With retention, beside a small compacted topic. */
@@ -113,7 +112,7 @@ function retained(run: VolumeRun): Promise<Topic> {
   const bytes = Math.floor(run.keptBytes / run.partitions);
   return create(run, 'load', run.partitions, {
     'retention.bytes': `${bytes}`,
-    'segment.bytes': `${Math.max(SEGMENT_BYTES_MIN, bytes >> 3)}`,
+    'segment.bytes': `${Math.max(run.segmentBytesMin, bytes >> 3)}`,
   });
 }
 

@@ -24,6 +24,7 @@ const command = new Command('volumes')
   .option('--megabytes <N>', 'bandwidth of each volume, in MB/s', positiveNumber, 125)
   .option('--gigabytes <N>', 'size of each volume. One that is nearly full keeps no WAL segments', wholeNumber(2), 5)
   .option('--kept <N>', 'megabytes that retention keeps, or that a backlog has', positiveNumber, 600)
+  .option('--segment <BYTES>', 'the least segment.bytes of a topic with retention', wholeNumber(1), 8e6)
   .option('--partitions <N>', 'partitions of the topic', wholeNumber(2), 12)
   .option('--batch <BYTES>', 'size of a batch', wholeNumber(1024), 65_536)
   .option('--directory <PATH>', 'where the images of the volumes lie; it must be faster than they', '/dev/shm')
@@ -33,7 +34,7 @@ const command = new Command('volumes')
   .parse();
 const options = command.opts<
   { against?: string; directory: string } & Record<
-    'megabytes' | 'gigabytes' | 'kept' | 'partitions' | 'batch' | 'rounds' | 'seconds' | 'port',
+    'megabytes' | 'gigabytes' | 'kept' | 'segment' | 'partitions' | 'batch' | 'rounds' | 'seconds' | 'port',
     number
   >
 >();
@@ -60,11 +61,19 @@ async function measure(main: string, names: readonly string[]): Promise<Figures>
   });
   let figures: Figures = {};
   await withCluster({ main, port: options.port, properties }, async (cluster) => {
-    const { partitions, batch: batchBytes, seconds, kept } = options;
+    const { partitions, batch: batchBytes, segment: segmentBytesMin, seconds, kept } = options;
     await fill(await create({ cluster }, 'warm-up', 12), WARM_UP_BYTES);
     await deleteTopic(cluster.endpoints[0]!, 'warm-up');
     const volumes = [...mounted.values()];
-    figures = await workload({ cluster, volumes, partitions, batchBytes, seconds, keptBytes: kept * 1e6 });
+    figures = await workload({
+      cluster,
+      volumes,
+      partitions,
+      batchBytes,
+      segmentBytesMin,
+      seconds,
+      keptBytes: kept * 1e6,
+    });
   });
   unmount();
   return figures;
