@@ -2,13 +2,14 @@
  * Removes kept files. A file goes only after the WAL has released it, and after every hole that it stands for is
  * filled and synced, or is in a segment that no checkpoint names any more. So a crash at any step loses nothing.
  */
+import pMap from 'p-map';
 import { BackgroundTask } from '../../../std/background-task.ts';
 import { isNoSpace } from '../../../std/disk.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
-import { fillHoles } from './fill-holes.ts';
+import { type Filling, fillHoles } from './fill-holes.ts';
 import { FillReserve } from './fill-reserve.ts';
-import { covers } from './hole-map.ts';
+import { covers, type HoleMap } from './hole-map.ts';
 import type { Keeper } from './keeper.ts';
 import type { KeptFile } from './kept-files.ts';
 import { findUnowned, survey } from './survey.ts';
@@ -21,6 +22,8 @@ const FILE_DEAD_SHARE_CHEAP = 3 / 4;
 const REST_FACTOR = 3;
 /** Doctor mentions dead bytes from this share of the partitions' size. */
 const WASTEFUL_SHARE = 1 / 8;
+/** A segment takes ten operations in a row, and on a busy broker each waits for a turn of the event loop. */
+const FILLS_MAX = 8;
 const BACKOFF_MS_MAX = 3_600_000;
 
 export interface CollectorOptions {
@@ -37,6 +40,8 @@ export interface Obstacle {
   readonly sinceMs: number;
   readonly retryMs: number;
 }
+
+type Blocker = Pick<Obstacle, 'kind' | 'path'>;
 
 export class Collector {
   readonly task: BackgroundTask;
@@ -173,36 +178,42 @@ export class Collector {
   }
 
   /** No hole can be added for a file that the WAL has released. */
-  async #fillAll(keptId: number): Promise<Pick<Obstacle, 'kind' | 'path'> | undefined> {
-    const { resources } = this.#options;
-    const { kept, onDamage } = resources;
-    const before = this.#unownedFor(keptId);
-    if (before !== undefined) return before;
-    let damagedPath: string | undefined;
-    for (const [map, { segment, log }] of kept.maps) {
-      if (!covers(map, keptId) || this.#isStopped) continue;
-      const path = segment.logPath;
-      // The WAL has moved their entries, and waits for the checkpoint that writes these rows.
-      if (map.unwritten.some(({ place }) => place.keptId === keptId)) return { kind: 'unwritten', path };
-      try {
-        const filledBytes = await fillHoles({ resources, map, segment, log, reserve: this.#reserve.file }, keptId);
-        this.totals.filledBytes += filledBytes;
-      } catch (error) {
-        if (isNoSpace(error) && error.operation !== 'sync') return { kind: 'space', path };
-        if (!(error instanceof PartitionDamageError)) throw error;
-        // A corrupt file touches many segments, and each would otherwise wait for a retry of its own.
-        onDamage(error, log.directory);
-        damagedPath ??= path;
-      }
+  async #fillAll(keptId: number): Promise<Blocker | undefined> {
+    const { kept } = this.#options.resources;
+    const filled = new Set<HoleMap>();
+    // A log may be closed or opened meanwhile.
+    for (;;) {
+      const unowned = kept.unowned.entries().find(([, range]) => covers(range, keptId));
+      if (unowned !== undefined) return { kind: 'unowned', path: unowned[0] };
+      const maps = [...kept.maps].filter(([map]) => covers(map, keptId) && !filled.has(map));
+      if (maps.length === 0) return undefined;
+      // An obstacle stops no other segment, so that a corrupt file has all of them repaired at once.
+      const found = await pMap(maps, ([map, owner]) => this.#fill({ map, ...owner }, keptId), {
+        concurrency: FILLS_MAX,
+      });
+      const blocker = found.find((each) => each !== undefined);
+      if (blocker !== undefined) return blocker;
+      for (const [map] of maps) filled.add(map);
     }
-    if (damagedPath !== undefined) return { kind: 'damage', path: damagedPath };
-    // A log may have been closed meanwhile.
-    return this.#unownedFor(keptId);
   }
 
-  #unownedFor(keptId: number): Pick<Obstacle, 'kind' | 'path'> | undefined {
-    const found = this.#options.resources.kept.unowned.entries().find(([, range]) => covers(range, keptId));
-    return found && { kind: 'unowned', path: found[0] };
+  async #fill(target: Pick<Filling, 'map' | 'segment' | 'log'>, keptId: number): Promise<Blocker | undefined> {
+    const { resources } = this.#options;
+    const { map, segment, log } = target;
+    const path = segment.logPath;
+    if (map.isClosed || this.#isStopped) return undefined;
+    // The WAL has moved their entries, and waits for the checkpoint that writes these rows.
+    if (map.unwritten.some(({ place }) => place.keptId === keptId)) return { kind: 'unwritten', path };
+    try {
+      const filledBytes = await fillHoles({ ...target, resources, reserve: this.#reserve }, keptId);
+      this.totals.filledBytes += filledBytes;
+      return undefined;
+    } catch (error) {
+      if (isNoSpace(error) && error.operation !== 'sync') return { kind: 'space', path };
+      if (!(error instanceof PartitionDamageError)) throw error;
+      resources.onDamage(error, log.directory);
+      return { kind: 'damage', path };
+    }
   }
 }
 

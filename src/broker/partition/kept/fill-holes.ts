@@ -4,13 +4,13 @@
  * possible content, and no other writer but a repair.
  */
 
-import { writeWithLoan } from '../../../std/borrow-space.ts';
 import { DiskError, type DiskFile, isUnreadable, unlessMissing } from '../../../std/disk.ts';
 import { runsOf } from '../../../std/runs-of.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';
 import { storedBatchFlaw } from '../log/stored-batch.ts';
+import type { FillReserve } from './fill-reserve.ts';
 import { endOf, type Hole } from './hole.ts';
 import { covers, type HoleMap } from './hole-map.ts';
 import type { HoleOwner } from './kept-files.ts';
@@ -23,8 +23,7 @@ export interface Filling {
   readonly map: HoleMap;
   readonly segment: LogSegment;
   readonly log: HoleOwner;
-  /** Gives up its space if the disk is full. */
-  readonly reserve: DiskFile | undefined;
+  readonly reserve: FillReserve;
 }
 
 /** Returns the bytes written. Rejects with a {@link PartitionDamageError}, or if the disk is full. */
@@ -63,9 +62,7 @@ async function copy(filling: Filling, file: DiskFile, holes: readonly Hole[]): P
   for (const run of runsOf(holes, (previous, { position }) => position === endOf(previous))) {
     const [{ position }] = run as [Hole];
     const buffers = batches.splice(0, run.length);
-    if (reserve === undefined) await file.write(position, buffers);
-    else if (!(await writeWithLoan(file, position, buffers, { file: reserve, floorBytes: 0 })))
-      throw new DiskError('write', file.path, 'ENOSPC');
+    if (!(await reserve.write(file, position, buffers))) throw new DiskError('write', file.path, 'ENOSPC');
   }
 }
 
