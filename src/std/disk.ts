@@ -26,7 +26,7 @@ export interface Disk {
   /** Removes a directory and all in it; nothing if absent. */
   removeDirectory(path: string): Promise<void>;
   /** fsync of a directory: makes creations, renames and removals in it durable. */
-  syncDirectory(path: string): Promise<void>;
+  syncDirectory(path: string, options?: Pick<OpenOptions, 'priority'>): Promise<void>;
   /** File size in bytes, or undefined if there is no such file. */
   sizeOf(path: string): Promise<number | undefined>;
   /** Bytes that can still be written to the file system of the data directory, and its total. */

@@ -65,6 +65,10 @@ export class Flusher {
   #failed = false;
   #flushedLsn: number;
   #flushedOldestSequence = 0;
+  /** Where the last durable flush ends. */
+  #flushedSequence = 0;
+  #flushedEnd = 0;
+  #closedBytes = 0;
   #requestedLsn: number;
   /** The time of the oldest request that waits for a later flush, and of the oldest in the running one. */
   #waitingSinceMs: number | undefined;
@@ -103,6 +107,16 @@ export class Flusher {
   /** The free space in the current segment. */
   get roomBytes(): number {
     return this.#segment.sizeBytes - this.#position - (this.#open?.length ?? 0);
+  }
+
+  /** The size of all flushes that take no more frames, written or not. */
+  get closedBytes(): number {
+    return this.#closedBytes;
+  }
+
+  /** Whether the frame at this place is durable. */
+  hasFlushed(sequence: number, position: number): boolean {
+    return sequence < this.#flushedSequence || (sequence === this.#flushedSequence && position < this.#flushedEnd);
   }
 
   get failed(): boolean {
@@ -223,13 +237,18 @@ export class Flusher {
   }
 
   #closeOpen(): void {
-    const buffer = this.#open;
-    if (buffer === undefined) return;
-    this.#open = undefined;
-    this.#closed.push({ buffer, segment: this.#segment, openedMs: this.#openedMs });
-    this.#position = buffer.position + flushExtent(buffer.payloadLength);
+    if (this.#open === undefined) return;
+    this.#queue(this.#open);
     // A full flush need not wait for a request.
     if (this.#running === undefined) this.#start();
+  }
+
+  #queue(buffer: FlushBuffer): void {
+    const extent = flushExtent(buffer.payloadLength);
+    this.#open = undefined;
+    this.#closed.push({ buffer, segment: this.#segment, openedMs: this.#openedMs });
+    this.#position = buffer.position + extent;
+    this.#closedBytes += extent;
   }
 
   #takeBuffer(extent: number): FlushBuffer {
@@ -258,9 +277,7 @@ export class Flusher {
       const buffer = this.#open;
       if (buffer === undefined) return;
       assert(this.#frameAt < 0, 'A flush begins between frames');
-      this.#open = undefined;
-      this.#position = buffer.position + flushExtent(buffer.payloadLength);
-      this.#closed.push({ buffer, segment: this.#segment, openedMs: this.#openedMs });
+      this.#queue(buffer);
     }
     const next = this.#closed.shift();
     if (next === undefined) return;
@@ -297,6 +314,8 @@ export class Flusher {
     if (this.#failed) return;
     this.#flushedLsn = buffer.lastLsn;
     this.#flushedOldestSequence = oldestSequence;
+    this.#flushedSequence = segment.sequence;
+    this.#flushedEnd = buffer.position + buffer.length;
     this.#lastWasEmpty = buffer.frameCount === 0;
     this.#giveBack(buffer);
     this.#running = undefined;

@@ -53,7 +53,7 @@ export class FrameWriter {
   entries(kind: FrameKind, replica: ReplicaLog, entries: readonly Entry[], commitHint: number): void {
     let start = 0;
     while (start < entries.length) {
-      const isKept = this.#flusher.segment.keptId !== undefined;
+      const { takesSlots } = this.#flusher.segment;
       let bytes = 0;
       let end = start;
       let hasSlots = false;
@@ -61,10 +61,10 @@ export class FrameWriter {
         const size = payloadBytes(entries[end]!);
         const isLarge = size >= this.#largeBytesMin;
         const isFull = bytes + size + (end + 1 - start) * ENTRY_HEADER_BYTES > this.#frameBytesTarget;
-        if (end > start && (isFull || (isKept && isLarge))) break;
+        if (end > start && (isFull || (takesSlots && isLarge))) break;
         bytes += size;
         if (isLarge) this.largeBytes += size;
-        hasSlots = isKept && isLarge;
+        hasSlots = takesSlots && isLarge;
       }
       this.#run(kind, replica, entries, start, end, bytes, hasSlots ? slotBytesFor(bytes) : 0, commitHint);
       start = end;
@@ -133,7 +133,7 @@ export class FrameWriter {
     const flags = slotBytes > 0 ? ENTRIES_FLAG.slots : 0;
     const position = this.#flusher.end(kind, replica.replicaId, entries[start]!.index, count, flags, bodyChecksum);
     const { segment } = this.#flusher;
-    if (slotBytes > 0 && segment.keptId !== undefined) segment.slotsFrom = Math.min(segment.slotsFrom, position);
+    if (slotBytes > 0 && segment.takesSlots) segment.slotsFrom = Math.min(segment.slotsFrom, position);
     for (let i = start; i < end; i++) {
       const entry = entries[i]!;
       const size = payloadBytes(entry);

@@ -3,18 +3,20 @@ import { describe, expect, it } from 'vitest';
 import { contentOf, makeEntries, R1, WalFixture } from '../../test/simulation/wal-fixture.ts';
 import { logIndex, term } from '../std/brands.ts';
 import { type KeptPlace, placeAfter, removeStamps, slotsEnd } from '../std/kept-place.ts';
+import type { WalLoad } from '../std/wal-load.ts';
 import type { SegmentKeeper } from './kept-segment.ts';
 import { decodeSegmentHeader } from './segment.ts';
 import type { Wal } from './wal.ts';
 
 const hint = logIndex(0);
+const SEGMENT_BYTES = 64 * 1024;
 
 /** A WAL that writes to a kept segment. */
 async function keptWal() {
-  const state = { isHeavy: true, created: 0 };
+  const state = { isHeavy: true, created: 0, decide: (_: WalLoad) => true };
   const keeper: SegmentKeeper = {
     entryBytesMin: 100,
-    isWanted: () => state.isHeavy,
+    isWanted: (load) => state.isHeavy && state.decide(load),
     async create(sizeBytes) {
       const file = await fixture.mount!.openFile(`${++state.created}.kept`, { create: true });
       await file.truncate(sizeBytes);
@@ -26,7 +28,7 @@ async function keptWal() {
     release: () => undefined,
     checkMissing: () => undefined,
   };
-  const fixture = new WalFixture({ keeping: { keeper, checkMs: 500, lapMs: 1e9 } });
+  const fixture = new WalFixture({ segmentBytes: SEGMENT_BYTES, keeping: { keeper, checkMs: 500, lapMs: 1e9 } });
   const wal = await fixture.open();
   wal.createReplica(R1, new Uint8Array());
   const append = async (bytes: number, count = 1) => {
@@ -106,6 +108,50 @@ describe('A kept segment', () => {
     }
     expect(ids.size).toBeGreaterThan(1);
     expect(ids).not.toContain(-1);
+  });
+
+  it('has places for entries that are appended before its file is ready', async () => {
+    const { fixture, wal } = await keptWal();
+    const entries = makeEntries(wal.lastIndex(R1) + 1, Math.ceil((3 * SEGMENT_BYTES) / 5_000), { bytes: 5_000 });
+    wal.appendEntries(R1, entries, hint);
+    await fixture.flush(wal);
+    for (const { index, payload } of entries)
+      expect(read(fixture, wal.keptPlace(R1, index)!, 5_000).equals(payload[0]!)).toBe(true);
+  });
+
+  it('needs no new files of zeros for a follower that has a backlog', async () => {
+    const { fixture, wal } = await keptWal();
+    const count = Math.floor(SEGMENT_BYTES / 4 / 5_000);
+    const lsns: number[] = [];
+    let created = 0;
+    fixture.platter.onOperation = ({ kind }) => {
+      if (kind === 'rename') created++;
+      return undefined;
+    };
+    for (let round = 0; round < 400; round++) {
+      if (round === 100) created = 0;
+      wal.appendEntries(R1, makeEntries(wal.lastIndex(R1) + 1, count, { bytes: 5_000 }), hint);
+      wal.setCheckpoint(R1, { index: wal.lastIndex(R1), term: term(1), payload: new Uint8Array() });
+      lsns.push(wal.appendedLsn);
+      wal.flush();
+      while (wal.flushedLsn < (lsns.at(-6) ?? 0)) await fixture.time.runFor(0.05);
+    }
+    expect(created).toBe(0);
+  });
+
+  it('is followed by another although it was filled during one slow flush', async () => {
+    const { fixture, wal, state, append } = await keptWal();
+    const shares: number[] = [];
+    for (let round = 0; round < 100; round++) await append(5_000);
+    state.decide = ({ busyShare }) => shares.push(busyShare) > 0;
+    wal.appendEntries(
+      R1,
+      makeEntries(wal.lastIndex(R1) + 1, Math.ceil((3 * SEGMENT_BYTES) / 5_000), { bytes: 5_000 }),
+      hint,
+    );
+    await fixture.flush(wal);
+    expect(shares.length).toBeGreaterThan(1);
+    expect(Math.min(...shares)).toBeGreaterThan(0.25);
   });
 
   it('is recovered like any other, and is not written again', async () => {

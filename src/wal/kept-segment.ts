@@ -3,25 +3,16 @@
  * write their large batches again. It still takes a file of the ring, whose header names that file. So the ring alone
  * says which segments exist, and it has its full size when the disk fills up.
  */
+
 import { writeWithLoan } from '../std/borrow-space.ts';
 import type { DiskFile, OpenOptions } from '../std/disk.ts';
 import { BLOCK_BYTES } from '../std/disk.ts';
+import type { WalLoad } from '../std/wal-load.ts';
 
 /** The part of the ring's file that a kept segment uses: the header, and one stamped block. */
 export const LINK_BYTES = 2 * BLOCK_BYTES;
 
 const OPEN_OPTIONS = { direct: true, priority: 'wal' } as const;
-
-/** What the WAL has written since its current segment began. */
-export interface WalLoad {
-  readonly bytesPerSecond: number;
-  /** The share of the time in which a flush was running. */
-  readonly busyShare: number;
-  /** The share of the bytes in entries of at least {@link SegmentKeeper.entryBytesMin}. */
-  readonly largeShare: number;
-  /** The ring has all the files that its limit allows. */
-  readonly isRingWhole: boolean;
-}
 
 /** Owns the files of kept segments. It removes none that the WAL has created or opened, until that is released. */
 export interface SegmentKeeper {

@@ -101,7 +101,7 @@ export class Reclaimer {
   /** Only if copying is sure to reach the limit with room to spare. Otherwise it could copy entries forever. */
   #shouldShrink(): boolean {
     const { chain, files, segmentBytes, segmentsMax } = this.#options;
-    return files.total > segmentsMax && chain.liveBytes <= ((segmentsMax - 2) * segmentBytes) / 2;
+    return files.limited > segmentsMax && chain.liveBytes <= ((segmentsMax - 2) * segmentBytes) / 2;
   }
 
   #releasable(): Segment | undefined {
@@ -157,7 +157,7 @@ export class Reclaimer {
       if (next === undefined) break;
       await this.#release(next);
       allocator.released();
-      while (files.free > (allocator.busy ? 1 : 0) && files.total > segmentsMax) await files.discardFree();
+      await files.discardSurplus(segmentsMax, () => (allocator.busy ? 1 : 0));
     }
     this.#onShrunk?.();
   }
@@ -173,7 +173,7 @@ export class Reclaimer {
       if (segment.liveBytes > 0) await this.#moveLive(segment);
       // Entries are dead only once their checkpoint, truncation, removal or move is flushed, and a hold may revive them
       // meanwhile. Further dead segments are kept for slightly lagging followers, unless the WAL is too large.
-      const wereDead = this.#deadFrom(segment).slice(0, Math.max(1, files.total - segmentsMax));
+      const wereDead = this.#deadFrom(segment).slice(0, Math.max(1, files.limited - segmentsMax));
       await this.#flushed(flusher.appendedLsn);
       run = wereDead.slice(
         0,

@@ -160,7 +160,7 @@ export class SegmentAllocator {
     let mayCreate = true;
     for (;;) {
       // Grown beyond the limit and not needed any more: shrink.
-      while (files.free > 1 && files.total > segmentsMax) await files.discardFree();
+      await files.discardSurplus(segmentsMax, () => 1);
       if (files.free > 0) return;
       const urgent = this.#wanted >= sequence;
       if (mayCreate && this.#mayCreate(urgent)) {

@@ -22,6 +22,8 @@ export function isWalFile(name: string): boolean {
 }
 
 export class SegmentFiles {
+  /** So many free files may exist beyond the WAL's limit. */
+  spareMax = 0;
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #segmentBytes: number;
@@ -51,6 +53,11 @@ export class SegmentFiles {
   /** Their total size, in segments of the usual size. */
   get total(): number {
     return Math.ceil(this.#totalBytes / this.#segmentBytes);
+  }
+
+  /** The part of {@link total} that the limit applies to. */
+  get limited(): number {
+    return this.total - Math.min(this.free, this.spareMax);
   }
 
   get free(): number {
@@ -110,6 +117,11 @@ export class SegmentFiles {
   async discardFree(): Promise<void> {
     const file = this.#free.shift();
     if (file !== undefined) await this.discard(file);
+  }
+
+  /** Deletes free files down to the limit, but leaves `freeMin` of them. */
+  async discardSurplus(segmentsMax: number, freeMin: () => number): Promise<void> {
+    while (this.free > Math.max(freeMin(), this.spareMax) && this.limited > segmentsMax) await this.discardFree();
   }
 
   /** Sets a corrupt segment aside for inspection. */

@@ -2,8 +2,10 @@
  * Decides from the load whether the next segment is kept, and ends segments that would take too long to fill: a kept
  * one once the load is light, and any one so that the ring's copies of deleted records are overwritten in time.
  */
+
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
-import type { SegmentKeeper, WalLoad } from './kept-segment.ts';
+import type { WalLoad } from '../std/wal-load.ts';
+import type { SegmentKeeper } from './kept-segment.ts';
 
 export interface TurnTimes {
   /** How often a kept segment is checked. */
@@ -14,7 +16,7 @@ export interface TurnTimes {
 
 /** Totals since the WAL was opened. */
 export interface WalTotals {
-  readonly flushedBytes: number;
+  readonly bytes: number;
   readonly flushMs: number;
   readonly largeBytes: number;
 }
@@ -32,6 +34,8 @@ export interface SegmentTurnsOptions extends TurnTimes {
   markForWipe(): void;
 }
 
+type Mark = WalTotals & { readonly atMs: number };
+
 /** The first zeroing waits for this share of a lap, so that it does not slow a restart. */
 const FIRST_WIPE_SHARE = 1 / 100;
 
@@ -39,7 +43,9 @@ export class SegmentTurns {
   /** Whether a segment that is prepared now is kept. */
   wantsKept = false;
   readonly #options: SegmentTurnsOptions;
-  #begun: WalTotals & { readonly atMs: number };
+  #begun: Mark;
+  /** The beginnings of the segments whose load decides about the next one, oldest first. */
+  readonly #recent: Mark[] = [];
   #wipeAtMs: number;
   #timer: TimerHandle | undefined;
 
@@ -61,7 +67,11 @@ export class SegmentTurns {
   rolled(): void {
     const { clock, keeper, totals, markForWipe, lapMs, checkMs } = this.#options;
     const atMs = clock.monotonicMs();
-    this.wantsKept = keeper.isWanted(this.#load());
+    const recent = this.#recent;
+    recent.push(this.#begun);
+    // One segment can fill during one slow flush. Writing the next one twice would then leave a busy follower behind.
+    while (recent.length > 1 && (!this.wantsKept || atMs - recent[1]!.atMs >= checkMs)) recent.shift();
+    this.wantsKept = keeper.isWanted(this.#loadSince(recent[0]!));
     this.#begun = { ...totals(), atMs };
     if (atMs >= this.#wipeAtMs) {
       markForWipe();
@@ -78,7 +88,7 @@ export class SegmentTurns {
     const { clock, keeper, isKept, tryRoll, checkMs } = this.#options;
     const leftMs = this.#begun.atMs + this.#segmentMs - clock.monotonicMs();
     this.#checkAfter(isKept() ? checkMs : Math.max(checkMs, leftMs));
-    if (leftMs <= 0 || (isKept() && !keeper.isWanted(this.#load()))) tryRoll();
+    if (leftMs <= 0 || (isKept() && !keeper.isWanted(this.#loadSince(this.#begun)))) tryRoll();
   }
 
   #checkAfter(delayMs: number): void {
@@ -86,11 +96,11 @@ export class SegmentTurns {
     this.#timer = this.#options.timers.after(delayMs, () => this.#check());
   }
 
-  #load(): WalLoad {
+  #loadSince(begun: Mark): WalLoad {
     const { clock, totals, isRingWhole } = this.#options;
-    const [now, begun] = [totals(), this.#begun];
+    const now = totals();
     const elapsedMs = Math.max(1, clock.monotonicMs() - begun.atMs);
-    const bytes = now.flushedBytes - begun.flushedBytes;
+    const bytes = now.bytes - begun.bytes;
     return {
       bytesPerSecond: (1000 * bytes) / elapsedMs,
       busyShare: (now.flushMs - begun.flushMs) / elapsedMs,

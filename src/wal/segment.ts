@@ -89,8 +89,10 @@ export class Segment {
   tableEndLsn = 0;
   /** From this position on, each large entry has a frame of its own, with slots. Only this process can know that. */
   slotsFrom = Number.POSITIVE_INFINITY;
+  readonly #mayBeKept: boolean;
 
-  constructor(sequence: number, sizeBytes: number, file: DiskFile | Promise<DiskFile>) {
+  constructor(sequence: number, sizeBytes: number, file: DiskFile | Promise<DiskFile>, mayBeKept = false) {
+    this.#mayBeKept = mayBeKept;
     this.sequence = sequence;
     this.sizeBytes = sizeBytes;
     this.originals = new Uint32Array((sizeBytes / SECTOR_BYTES) * 2);
@@ -106,6 +108,11 @@ export class Segment {
   /** Undefined if it is not kept, and until its file is ready. */
   get keptId(): number | undefined {
     return this.file instanceof KeptSegmentFile ? this.file.keptId : undefined;
+  }
+
+  /** A follower that is behind fills whole segments before their files are ready, and needs the slots most. */
+  get takesSlots(): boolean {
+    return this.file === undefined ? this.#mayBeKept : this.keptId !== undefined;
   }
 }
 

@@ -50,6 +50,11 @@ const FLUSH_BYTES_MAX = 4 * 1024 * 1024;
 const REASON_CHARACTERS_MAX = 500;
 /** One segment is written, one is ready, one is being released, one holds the rest. */
 export const SEGMENTS_MIN = 4;
+/**
+ * A release waits for the flushes before it, so a follower with a backlog needs its next files sooner than it can free them.
+ * Without spare ones, it would fill a new file with zeros for every other segment.
+ */
+const KEPT_SPARE_FILES = 3;
 
 export interface WalOptions {
   readonly disk: Disk;
@@ -220,7 +225,7 @@ export class Wal implements ReplicaStorage {
         const sizeBytes = size.fitting(this.#table.frames, this.#table.sizeBytes, extentBytes);
         const file =
           sizeBytes === segmentBytes ? this.#allocator.take(sequence) : this.#allocator.takeOfSize(sequence, sizeBytes);
-        const segment = new Segment(sequence, sizeBytes, file);
+        const segment = new Segment(sequence, sizeBytes, file, this.#turns?.wantsKept);
         chain.push(segment);
         return segment;
       },
@@ -228,6 +233,7 @@ export class Wal implements ReplicaStorage {
         this.#writer.table(segment, this.#table);
         this.#reclaimer.rolled();
         this.#turns?.rolled();
+        files.spareMax = this.#turns?.wantsKept ? KEPT_SPARE_FILES : 0;
       },
       oldestSequence: () => chain.oldest!.sequence,
       onFlushed: () => this.#flushed(),
@@ -274,7 +280,7 @@ export class Wal implements ReplicaStorage {
       ...options,
       segmentsMax,
       totals: () => ({
-        flushedBytes: stats.flushedBytes,
+        bytes: this.#flusher.closedBytes,
         flushMs: stats.flushMsTotal,
         largeBytes: this.#writer.largeBytes,
       }),
@@ -433,10 +439,11 @@ export class Wal implements ReplicaStorage {
 
   keptPlace(replicaId: ReplicaId, index: LogIndex): KeptPlace | undefined {
     const replica = this.#get(replicaId);
+    const [sequence, position] = [replica.sequenceAt(index), replica.positionAt(index)];
     // A moved entry has its new location before its bytes are there.
-    if (this.#movedLsn > this.flushedLsn) return undefined;
-    const segment = this.#chain.get(replica.sequenceAt(index));
-    return segment && this.#writer.keptPlace(segment, replica.positionAt(index), replica.payloadBytesAt(index));
+    if (!this.#flusher.hasFlushed(sequence, position)) return undefined;
+    const segment = this.#chain.get(sequence);
+    return segment && this.#writer.keptPlace(segment, position, replica.payloadBytesAt(index));
   }
 
   evictEntries(replicaId: ReplicaId, index: LogIndex): void {

@@ -14,7 +14,7 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     bug: 'The WAL writes to a kept file whose name a power loss can undo',
     ...POWER,
     file: `${KEPT}/kept-files.ts`,
-    find: 'await disk.syncDirectory(KEPT_DIRECTORY);',
+    find: 'await disk.syncDirectory(KEPT_DIRECTORY, URGENT);',
     replace: '',
   },
   {
@@ -171,8 +171,9 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     bug: 'Each attempt at a corrupt kept file has only one of its segments repaired',
     ...CORRUPT,
     file: `${KEPT}/collector.ts`,
-    find: 'damagedPath ??= path;',
-    replace: "return { kind: 'damage', path };",
+    find: 'await pMap(maps, ([map, owner]) => this.#fill({ map, ...owner }, keptId), {',
+    replace:
+      'await (async (_) => { for (const [map, owner] of maps) { const one = await this.#fill({ map, ...owner }, keptId); if (one) return [one]; } return []; })({',
   },
   {
     name: 'repaired-hole-stays-open',
@@ -263,9 +264,9 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     name: 'collection-needs-space',
     bug: 'A full disk stops the collection that would free it, as in BookKeeper',
     ...FULL,
-    file: `${KEPT}/collector.ts`,
-    find: 'reserve: this.#reserve.file',
-    replace: 'reserve: undefined',
+    file: `${KEPT}/fill-reserve.ts`,
+    find: 'file !== undefined && this.#loans',
+    replace: 'false && this.#loans',
   },
   {
     name: 'old-kept-file-stays',

@@ -70,9 +70,9 @@ export class RetryingDisk implements Disk {
     return this.#retry(NO_DESCRIPTOR, () => this.#disk.removeDirectory(path));
   }
 
-  syncDirectory(path: string): Promise<void> {
+  syncDirectory(path: string, options?: Pick<OpenOptions, 'priority'>): Promise<void> {
     // Safe to retry, because the open failed before any fsync.
-    return this.#retry(NO_DESCRIPTOR, () => this.#disk.syncDirectory(path));
+    return this.#retry(NO_DESCRIPTOR, () => this.#disk.syncDirectory(path, options));
   }
 
   sizeOf(path: string): Promise<number | undefined> {

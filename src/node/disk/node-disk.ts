@@ -144,18 +144,18 @@ export class NodeDisk implements Disk {
     );
   }
 
-  syncDirectory(path: string): Promise<void> {
-    return syncDirectory((flags) => this.#openAndSync(path, flags));
+  syncDirectory(path: string, { priority = 'bulk' }: Pick<OpenOptions, 'priority'> = {}): Promise<void> {
+    return syncDirectory((flags) => this.#openAndSync(path, flags, priority));
   }
 
-  async #openAndSync(path: string, flags: number): Promise<void> {
+  async #openAndSync(path: string, flags: number, priority: 'wal' | 'bulk'): Promise<void> {
     const fd = await this.#descriptors.add(
-      this.run<number>('bulk', 'syncDirectory', path, (callback) => fs.open(this.#absolute(path), flags, callback)),
+      this.run<number>(priority, 'syncDirectory', path, (callback) => fs.open(this.#absolute(path), flags, callback)),
     );
     try {
-      await this.run('bulk', 'syncDirectory', path, (callback) => fs.fsync(fd, callback));
+      await this.run(priority, 'syncDirectory', path, (callback) => fs.fsync(fd, callback));
     } finally {
-      await this.closeFile(fd, 'bulk', path);
+      await this.closeFile(fd, priority, path);
     }
   }
 

@@ -102,7 +102,7 @@ function gatedDisk(disk: Disk, gate: EventGate, faults: DiskFaults): Disk {
     rename: (from, to) => gate.complete(() => disk.rename(from, to)),
     removeFile: (path) => gate.complete(() => disk.removeFile(path)),
     removeDirectory: (path) => gate.complete(() => disk.removeDirectory(path)),
-    syncDirectory: (path) => gate.complete(() => disk.syncDirectory(path)),
+    syncDirectory: (path, options) => gate.complete(() => disk.syncDirectory(path, options)),
     sizeOf: (path) => gate.complete(() => disk.sizeOf(path)),
     allocateAligned: (length) => disk.allocateAligned(length),
     async space() {

@@ -3,7 +3,7 @@ import { IdentityError } from '../../../raft/identity/identity-error.ts';
 import type { DiskFile, OpenOptions } from '../../../std/disk.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
-import type { SegmentKeeper, WalLoad } from '../../../wal/kept-segment.ts';
+import type { WalLoad } from '../../../std/wal-load.ts';
 import { KEPT_DIRECTORY, type KeptFiles, keptIdOf, stemOf } from './kept-files.ts';
 
 /** For the segments that are begun or prepared, for their reserve, and for what is written between two checks. */
@@ -21,7 +21,7 @@ export interface KeeperOptions {
   freeBytes(): number;
 }
 
-export class Keeper implements SegmentKeeper {
+export class Keeper {
   readonly files: KeptFiles;
   readonly segmentBytes: number;
   /** Whether the feature level and the properties allow kept segments. */

@@ -22,6 +22,8 @@ const OPEN_DIRECT_FILES_MAX = 8;
 export const KEPT_DESCRIPTORS = OPEN_FILES_MAX + OPEN_DIRECT_FILES_MAX + 16;
 /** About 20 kB each. */
 const BLOCKS_MAX = 512;
+/** The WAL needs several new files a second, so they must not wait behind the syncs of partitions. */
+const URGENT = { priority: 'wal' } as const;
 
 export interface KeptFile {
   readonly id: number;
@@ -95,8 +97,7 @@ export class KeptFiles {
     const { disk } = this;
     const path = `${KEPT_DIRECTORY}/${stemOf(id)}-${Math.max(0, Math.floor(createdMs / 1000))}.kept`;
     const isCreated = await ifThereIsSpace(async () => {
-      await disk.makeDirectory(KEPT_DIRECTORY, { failsWithoutSpace: true });
-      const file = await disk.openFile(path, { create: true, exclusive: true, failsWithoutSpace: true });
+      const file = await this.#createFile(path);
       try {
         await file.truncate(sizeBytes);
         await file.sync();
@@ -108,11 +109,20 @@ export class KeptFiles {
       await disk.removeFile(path);
       return false;
     }
-    await disk.syncDirectory(KEPT_DIRECTORY);
+    await disk.syncDirectory(KEPT_DIRECTORY, URGENT);
     if (!this.#isDirectoryDurable) for (const parent of [PARTITIONS_DIRECTORY, '.']) await disk.syncDirectory(parent);
     this.#isDirectoryDurable = true;
     this.byId.set(id, { id, path, createdMs, sizeBytes, liveBytes: 0, isInWal: true });
     return true;
+  }
+
+  async #createFile(path: string): Promise<DiskFile> {
+    const options = { ...URGENT, create: true, exclusive: true, failsWithoutSpace: true };
+    const file = await unlessMissing(this.disk.openFile(path, options));
+    if (file !== undefined) return file;
+    this.#isDirectoryDurable = false;
+    await this.disk.makeDirectory(KEPT_DIRECTORY, options);
+    return this.disk.openFile(path, options);
   }
 
   /** For the WAL, which has the file until {@link release}. Undefined if it is missing. */

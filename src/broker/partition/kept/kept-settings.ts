@@ -1,6 +1,6 @@
 /** When large batches stay in the WAL's segments, and for how long. The simulation draws other values. */
 import { DAY_MS } from '../../../std/parse-time.ts';
-import type { WalLoad } from '../../../wal/kept-segment.ts';
+import type { WalLoad } from '../../../std/wal-load.ts';
 
 export const KEPT_SETTINGS = {
   /** A cold read needs one operation of the disk for each entry, so smaller ones are always written again. */

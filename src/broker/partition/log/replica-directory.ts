@@ -1,4 +1,4 @@
-import { type ReplicaId, replicaId } from '../../../std/brands.ts';
+import { replicaId as asReplicaId, type ReplicaId } from '../../../std/brands.ts';
 import type { Disk } from '../../../std/disk.ts';
 
 export const PARTITIONS_DIRECTORY = 'topics';
@@ -6,8 +6,8 @@ export const PARTITIONS_DIRECTORY = 'topics';
 export const TOPIC_CHARACTERS_MAX = 200;
 
 /** The replica id alone makes the name unique. Topic and partition are there for operators. */
-export function replicaDirectory(topic: string, partition: number, id: number): string {
-  return `${PARTITIONS_DIRECTORY}/${topic.slice(0, TOPIC_CHARACTERS_MAX)}-${partition}.${id}`;
+export function replicaDirectory(topic: string, partition: number, replicaId: number): string {
+  return `${PARTITIONS_DIRECTORY}/${topic.slice(0, TOPIC_CHARACTERS_MAX)}-${partition}.${replicaId}`;
 }
 
 export interface ReplicaFolder {
@@ -24,7 +24,7 @@ export async function replicaFolders(disk: Disk): Promise<ReplicaFolder[]> {
     return {
       topic,
       partition: Number(partition),
-      replicaId: replicaId(Number(id)),
+      replicaId: asReplicaId(Number(id)),
       directory: `${PARTITIONS_DIRECTORY}/${name}`,
     };
   });
