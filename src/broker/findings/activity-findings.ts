@@ -175,9 +175,9 @@ function* lossFindings({ counts }: Activity, id: number, isLogBlocked: boolean):
       code: 'damage-found',
       severity: 'notice',
       problem: `Broker ${id} found ${counted(damageFound, 'corrupt range')} in its files in the last minute`,
-      cause: 'The disk returned different bytes than were written',
-      consequence: 'The files are repaired from other replicas, but the disk may be failing',
-      ...advise('Check the disk (dmesg, smartctl). To replace it', `flotilla drain ${id}`),
+      cause: 'Files were missing, or the disk returned different bytes than were written',
+      consequence: 'Other replicas can repair the files, but the disk may be failing',
+      ...advise('Unless files were missing, check the disk (dmesg, smartctl). To replace it', `flotilla drain ${id}`),
     };
   }
   if (isLogBlocked || logLinesDropped > 0) {

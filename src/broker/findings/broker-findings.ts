@@ -155,10 +155,10 @@ function* damageFindings({ scrub, quarantinedReplicas }: Sources, broker: number
       code: 'damaged-files',
       severity: 'warning',
       problem: `Broker ${broker} has corrupt files in ${counted(damaged, 'partition')}`,
-      cause: 'The disk returned read errors, or different bytes than were written',
-      consequence:
-        'The files are being repaired from other replicas. If this finding persists, no replica has these records',
-      remedy: "The broker's log names the files. Replace the disk if the corruption keeps growing",
+      cause: 'Files are missing, or the disk returned read errors or different bytes than were written',
+      consequence: 'Other replicas repair the files. If this finding persists, no running replica has these records',
+      remedy:
+        "The broker's log names the files. Unless files are missing, replace the disk if the corruption keeps growing",
     };
   }
   const quarantined = quarantinedReplicas();

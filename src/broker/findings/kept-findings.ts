@@ -2,7 +2,6 @@ import type { Finding } from '../../admin-api/finding.ts';
 import { counted } from '../../std/counted.ts';
 import { sizeText } from '../../std/size-text.ts';
 import type { Collector, Obstacle } from '../partition/kept/collector.ts';
-import { KEPT_DIRECTORY } from '../partition/kept/kept-files.ts';
 
 /** A repair, or the cleanup after a start, usually removes an obstacle sooner. */
 const STUCK_MS = 60_000;
@@ -36,17 +35,20 @@ export interface KeptFacts {
 }
 
 export function* keptFindings({ brokerId, collector, damagedReplicas, nowMs }: KeptFacts): Generator<Finding> {
-  const { deadBytes, overdueBytes, missingBytes, isWasteful, totals, obstacles } = collector;
+  const { deadBytes, overdueBytes, missingPaths, isWasteful, totals, obstacles } = collector;
   // Deleted batches are never repaired, and nobody misses them.
-  if (missingBytes > 0 && damagedReplicas > 0) {
+  if (missingPaths.length > 0 && damagedReplicas > 0) {
     yield {
       code: 'kept-segments-missing',
       severity: 'critical',
-      problem: `Broker ${brokerId} lacks the files in ${KEPT_DIRECTORY} that have ${sizeText(missingBytes)} of its records`,
+      problem: `Broker ${brokerId} lacks ${counted(missingPaths.length, 'file')} that its records need, such as ${missingPaths[0]}`,
       cause: 'They were deleted, or its data directory was copied without them',
-      consequence: 'The records count as corrupt, and cannot be read there until another replica has repaired them',
-      remedy: `If you have the files, stop the broker and put them back into ${KEPT_DIRECTORY}`,
+      consequence: 'The records count as corrupt, and cannot be read there unless another replica repairs them',
+      remedy:
+        'If you have the files, stop the broker and put them back. If they are lost and this finding stays, trim the partitions that its log names as corrupt',
     };
+    // Without its maps, a broker cannot tell which bytes are dead.
+    return;
   }
   const stuck = [...obstacles.values()].filter(({ sinceMs }) => nowMs - sinceMs >= STUCK_MS);
   if (stuck[0] !== undefined) {

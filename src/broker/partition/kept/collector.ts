@@ -76,8 +76,8 @@ export class Collector {
     return this.#options.resources.kept.batchBytes;
   }
 
-  get missingBytes(): number {
-    return this.#options.resources.kept.missingBytes;
+  get missingPaths(): readonly string[] {
+    return this.#options.resources.kept.missingPaths;
   }
 
   stop(): void {
@@ -138,6 +138,8 @@ export class Collector {
     file.createdMs = Math.min(file.createdMs, wallMs);
     const ageMs = wallMs - file.createdMs;
     const isRipe = this.#isRipe(file, nowMs);
+    // An attempt at a missing file has all its batches repaired.
+    if (file.isMissing) return 'now';
     if (file.liveBytes <= 0 || ageMs >= ageMsMax || (this.overdueBytes > 0 && isRipe)) return 'now';
     const isDue = isRipe || ageMs >= idleAgeMs;
     return isDue && keeper.isIdle && nowMs >= this.#restsUntilMs ? 'idle' : undefined;

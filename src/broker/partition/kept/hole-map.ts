@@ -36,6 +36,8 @@ export class HoleMap implements KeptRange {
   liveBytes = 0;
   /** A read has met rows that are corrupt, unreadable or missing. */
   hasLostRows = false;
+  /** The last read did not find its file. */
+  isMissing = false;
   /** So many rows were lost when a repair last found all batches of the segment. */
   repairedRows = 0;
   /** Its file may be gone, or belong to another segment. */

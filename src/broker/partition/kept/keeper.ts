@@ -4,7 +4,7 @@ import type { DiskFile, OpenOptions } from '../../../std/disk.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
 import type { WalLoad } from '../../../std/wal-load.ts';
-import { KEPT_DIRECTORY, type KeptFiles, keptIdOf, stemOf } from './kept-files.ts';
+import { KEPT_DIRECTORY, type KeptFiles, keptIdOf, patternOf } from './kept-files.ts';
 
 /** For the segments that are begun or prepared, for their reserve, and for what is written between two checks. */
 const ROOM_SEGMENTS = 4;
@@ -86,7 +86,7 @@ export class Keeper {
   checkMissing(id: number, isLast: boolean): void {
     if (!isLast && this.files.byId.size > 0) return;
     throw new IdentityError(
-      `The WAL needs ${KEPT_DIRECTORY}/${stemOf(id)}-*.kept in the data directory (log.dirs), but that file is missing. If you have copied or moved the directory, bring the whole folder ${KEPT_DIRECTORY} too`,
+      `The WAL needs ${patternOf(id)} in the data directory (log.dirs), but that file is missing. If you have copied or moved the directory, bring the whole folder ${KEPT_DIRECTORY} too`,
       'replace',
     );
   }

@@ -36,6 +36,8 @@ export interface KeptFile {
   liveBytes: number;
   /** The WAL may write to it, or need it for a recovery. */
   isInWal: boolean;
+  /** The last read did not find it. */
+  isMissing?: boolean;
 }
 
 /** The log that has a segment with holes. */
@@ -56,8 +58,8 @@ export class KeptFiles {
   readonly blocks = new LRUCache<string, { readonly rows: number; readonly holes: Hole[] }>({ max: BLOCKS_MAX });
   /** The size of all batches that this process has left in kept files. */
   batchBytes = 0;
-  /** The counted bytes of holes whose file is missing. */
-  missingBytes = 0;
+  /** The counted bytes of the holes whose file was missing at the start, by its id. */
+  readonly #missing = new Map<number, number>();
   /** The highest id that {@link load} found, or 0. */
   lastLoadedId = 0;
   readonly #cached: FilePool;
@@ -142,11 +144,23 @@ export class KeptFiles {
     const file = this.byId.get(id);
     if (file === undefined) return undefined;
     const direct = isDirect || file.isInWal;
-    return unlessMissing((direct ? this.#direct : this.#cached).use(file.path, { direct }));
+    const use = await unlessMissing((direct ? this.#direct : this.#cached).use(file.path, { direct }));
+    file.isMissing = use === undefined;
+    return use;
   }
 
   async useMap(map: HoleMap): Promise<FileUse | undefined> {
-    return map.isClosed ? undefined : unlessMissing(this.#cached.use(map.path));
+    const use = map.isClosed ? undefined : await unlessMissing(this.#cached.use(map.path));
+    map.isMissing = use === undefined;
+    return use;
+  }
+
+  /** The maps and kept files that are gone, although batches that are not repaired yet need them. */
+  get missingPaths(): string[] {
+    const maps = this.maps.keys().filter(({ isMissing, repairedRows }) => isMissing && repairedRows === 0);
+    const files = this.byId.values().filter(({ isMissing, liveBytes }) => isMissing && liveBytes > 0);
+    const earlier = [...this.#missing].filter(([, sizeBytes]) => sizeBytes > 0);
+    return [...[...maps, ...files].map(({ path }) => path), ...earlier.map(([id]) => patternOf(id))];
   }
 
   /** No read uses the file from now on. */
@@ -179,7 +193,7 @@ export class KeptFiles {
     if (isFilled) return;
     map.liveBytes += sign * sizeBytes;
     const file = this.byId.get(place.keptId);
-    if (file === undefined) this.missingBytes += sign * sizeBytes;
+    if (file === undefined) this.#missing.set(place.keptId, (this.#missing.get(place.keptId) ?? 0) + sign * sizeBytes);
     else file.liveBytes += sign * sizeBytes;
   }
 
@@ -199,7 +213,11 @@ export function keptIdOf(session: number, number: number): number {
   return session * NUMBERS + number;
 }
 
-/** How the name of a kept file begins. */
-export function stemOf(id: number): string {
+/** The path of a kept file whose time is unknown. */
+export function patternOf(id: number): string {
+  return `${KEPT_DIRECTORY}/${stemOf(id)}-*.kept`;
+}
+
+function stemOf(id: number): string {
   return [Math.floor(id / NUMBERS), id % NUMBERS].map((part) => `${part}`.padStart(6, '0')).join('-');
 }

@@ -92,12 +92,29 @@ export async function forgottenMaps(seed: number): Promise<void> {
   stage.damaged.add(node.brokerId);
   const putBack = takeAway(stage, stage.mapPaths());
   await stage.startNode();
-  await stage.time.runFor(70_000);
-  const stuck = (await problemsAt(stage, node)).find(({ code }) => code === 'dead-bytes-stuck');
+  await stage.time.runFor(5_000);
+  const problems = await problemsAt(stage, node);
   await stage.step(node.stop());
   await putBack();
   for (const topic of TOPICS) await stage.expectRecords(topic);
-  if (!stuck?.cause.includes('.map')) throw new Violation('Doctor does not name the maps');
+  if (!problems.some(({ code, problem }) => code === 'kept-segments-missing' && problem.includes('.map')))
+    throw new Violation('Doctor does not name the maps');
+  if (problems.some(({ code }) => code.startsWith('dead-bytes'))) throw new Violation('Doctor calls live bytes dead');
+}
+
+/** A kept file of the only replica is deleted while its broker runs. */
+export async function deletedKeptFile(seed: number): Promise<void> {
+  const stage = new KeptStage(seed);
+  const { node, random } = stage;
+  await stage.begin(TOPICS);
+  await stage.write(TOPICS, 120);
+  const { path } = node.keptFiles!.byId.get(random.pick(releasedHoles(stage)).hole.place.keptId)!;
+  stage.damaged.add(node.brokerId);
+  node.keptFiles!.closeFiles();
+  node.disk.loseFile(path);
+  await stage.time.runFor(40_000);
+  const missing = (await problemsAt(stage, node)).find(({ code }) => code === 'kept-segments-missing');
+  if (!missing?.problem.includes(path)) throw new Violation('Doctor does not name the file');
 }
 
 /** A row of a map is corrupt or unreadable for good. Its file stays until the repair, and then all files go. */

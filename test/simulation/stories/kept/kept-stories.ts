@@ -3,6 +3,7 @@ import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
 import { Violation } from '../../raft-oracle.ts';
 import {
   corruptKeptFile,
+  deletedKeptFile,
   forgottenKeptFiles,
   forgottenMaps,
   keptWithoutWal,
@@ -20,6 +21,7 @@ export const KEPT_STORIES = {
   lostKeptFiles,
   forgottenKeptFiles,
   corruptKeptFile,
+  deletedKeptFile,
   forgottenMaps,
   lostRow,
   unreadableDeletedBatch,
