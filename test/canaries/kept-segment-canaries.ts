@@ -269,6 +269,14 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     replace: 'false && this.#loans',
   },
   {
+    name: 'kept-removal-not-synced',
+    bug: 'The space of removed kept files does not come back on a full disk',
+    ...FULL,
+    file: `${KEPT}/collector.ts`,
+    find: 'await kept.disk.syncDirectory(KEPT_DIRECTORY);',
+    replace: '',
+  },
+  {
     name: 'old-kept-file-stays',
     bug: 'A kept file that is mostly live keeps deleted records for ever',
     ...ERASED,

@@ -11,7 +11,7 @@ import { type Filling, fillHoles } from './fill-holes.ts';
 import { FillReserve } from './fill-reserve.ts';
 import { covers, type HoleMap } from './hole-map.ts';
 import type { Keeper } from './keeper.ts';
-import type { KeptFile } from './kept-files.ts';
+import { KEPT_DIRECTORY, type KeptFile } from './kept-files.ts';
 import { findUnowned, survey } from './survey.ts';
 
 /** A file with fewer dead bytes is not worth writing again. Its frames and slots alone take about 4%. */
@@ -173,6 +173,8 @@ export class Collector {
     kept.forget(file);
     await this.#reserve.replenish(file.path);
     await kept.disk.removeFile(file.path);
+    // A file system may reuse the space only once the removal is durable.
+    await kept.disk.syncDirectory(KEPT_DIRECTORY);
     this.totals.collectedBytes += deadBytes;
     this.keptBytes -= file.sizeBytes ?? 0;
     this.deadBytes = Math.max(0, this.deadBytes - deadBytes);
