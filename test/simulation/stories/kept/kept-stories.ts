@@ -111,6 +111,7 @@ async function readWhileCollected(seed: number): Promise<void> {
   await stage.begin(['topic']);
   await stage.configure('topic', { 'segment.bytes': `${2 ** 24}` });
   await stage.write(['topic'], 200);
+  const released = stage.releasedPaths();
   const usual = disk.onOperation;
   disk.onOperation = (operation) => {
     const { kind, path, position } = operation;
@@ -120,7 +121,8 @@ async function readWhileCollected(seed: number): Promise<void> {
     return { delayMs: 2_000 };
   };
   await stage.expectRecords('topic');
-  if (stage.releasedPaths().length > 0) throw new Violation('Nothing is collected during the read');
+  if (released.length === 0 || stage.keptPaths().some((path) => released.includes(path)))
+    throw new Violation('Nothing is collected during the read');
 }
 
 /** Compaction replaces segments with holes, and the power fails before a checkpoint names the new ones. */
