@@ -12,6 +12,9 @@ export async function keptFullDisk(seed: number): Promise<void> {
   await stage.write(['short', 'short', 'short', 'long'], 150);
   await stage.restart();
   await stage.write(['short', 'long'], 30);
+  // The deletion must get by without what the collector could free.
+  const { task, totals } = node.collector!;
+  task.stop();
   const usual = disk.onOperation;
   let fullBytes: number | undefined;
   disk.onOperation = (operation) => {
@@ -23,13 +26,13 @@ export async function keptFullDisk(seed: number): Promise<void> {
   };
   while (fullBytes === undefined) await stage.write(['long'], 1);
   await stage.until(() => node.driver!.diskFull, STEP_MS, 'The broker does not notice that its disk is full');
-  const { totals } = node.collector!;
   // Until a hole is filled, what the deletion frees by itself is taken too.
   disk.onOperation = (operation) => {
     if (operation.kind === 'open' && totals.filledBytes === 0) disk.capacityBytes = disk.usedBytes;
     return usual(operation);
   };
   await stage.deleteTopic('short');
+  task.start();
   await stage.until(() => totals.filledBytes > 0, STEP_MS, 'A full disk stops the collection');
   await stage.until(() => !node.driver!.diskFull, STEP_MS, 'A full disk does not free itself');
   await stage.write(['long'], 5);
