@@ -1,5 +1,4 @@
 /** Completes a replica with the segment files of another. At its start, the broker drops what its checkpoint lacks. */
-
 import { basename, dirname, join, resolve } from 'node:path';
 import { KEPT_DIRECTORY, KEPT_FOLDER } from '../broker/partition/kept/kept-files.ts';
 import { replicaFolders } from '../broker/partition/log/replica-directory.ts';

@@ -3,7 +3,6 @@
  * write their large batches again. It still takes a file of the ring, whose header names that file. So the ring alone
  * says which segments exist, and it has its full size when the disk fills up.
  */
-
 import { writeWithLoan } from '../std/borrow-space.ts';
 import type { DiskFile, OpenOptions } from '../std/disk.ts';
 import { BLOCK_BYTES } from '../std/disk.ts';

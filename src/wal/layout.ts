@@ -1,5 +1,4 @@
 /** WAL layout (docs/internals/wal-format.md). Numbers are little-endian, and 64-bit fields hold safe integers. */
-
 import { assert } from '../std/assert.ts';
 import { BLOCK_BYTES, SECTOR_BYTES } from '../std/disk.ts';
 

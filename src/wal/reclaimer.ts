@@ -7,7 +7,6 @@
  *
  * One release runs at a time, when the allocator needs a segment or the WAL is above its limit.
  */
-
 import { assert } from '../std/assert.ts';
 import type { ReplicaId } from '../std/brands.ts';
 import { runsOf } from '../std/runs-of.ts';

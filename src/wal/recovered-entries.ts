@@ -2,7 +2,6 @@
  * Keeps the segment bytes that recovery read until they are applied, and decodes entries from them on demand. Recovery
  * thus creates no object per entry, and keeps only the blocks with needed entries, however small those are.
  */
-
 import { BLOCK_BYTES } from '../std/disk.ts';
 import { readTrustedHeader } from './frame.ts';
 import { viewOf } from './layout.ts';

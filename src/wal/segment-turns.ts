@@ -2,7 +2,6 @@
  * Decides from the load whether the next segment is kept, and ends segments that would take too long to fill: a kept
  * one once the load is light, and any one so that the ring's copies of deleted records are overwritten in time.
  */
-
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
 import type { WalLoad } from '../std/wal-load.ts';
 import type { SegmentKeeper } from './kept-segment.ts';

@@ -2,7 +2,6 @@
  * The offline part of `flotilla recover --without-wal`: gives each replica a checkpoint that covers its files. It only
  * adds files. The next start creates the WAL, or discards the result if it finds the old WAL after all.
  */
-
 import { isInternalTopic } from '../../kafka-protocol/internal-topics.ts';
 import { decodeCheckpointPayload } from '../../raft/driver/replica-codec.ts';
 import { PENDING_SALVAGE_FILE } from '../../raft/identity/wal-directory.ts';

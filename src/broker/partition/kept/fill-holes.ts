@@ -3,7 +3,6 @@
  * exclusive section, because both may be waiting for the space that it frees. That is safe because a hole has only one
  * possible content, and no other writer but a repair.
  */
-
 import { DiskError, type DiskFile, isUnreadable, unlessMissing } from '../../../std/disk.ts';
 import { runsOf } from '../../../std/runs-of.ts';
 import type { LogSegment } from '../log/log-segment.ts';

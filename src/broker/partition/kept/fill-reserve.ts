@@ -1,5 +1,4 @@
 /** Space for filling the holes of one kept file on a full disk. That file then pays it back. */
-
 import { writeWithLoan } from '../../../std/borrow-space.ts';
 import { type Disk, type DiskFile, ifThereIsSpace, unlessMissing } from '../../../std/disk.ts';
 import { Semaphore } from '../../../std/semaphore.ts';

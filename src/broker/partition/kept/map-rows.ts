@@ -1,5 +1,4 @@
 /** Finds and changes the rows in a map's file. Rows that are corrupt, unreadable or missing are left out. */
-
 import { type OpenOptions, unlessMissing } from '../../../std/disk.ts';
 import { readIfReadable } from '../../../std/read-file.ts';
 import { runsOf } from '../../../std/runs-of.ts';

@@ -1,5 +1,4 @@
 /** Brings the broker's knowledge of kept files up to date. After a start it reads all maps, in the background. */
-
 import type { LogSegment } from '../log/log-segment.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { PartitionResources } from '../log/partition-resources.ts';

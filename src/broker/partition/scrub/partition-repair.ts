@@ -5,7 +5,6 @@
  * not touch the Raft log, term or vote, and discards nothing before its replacement has arrived. So replicas that are
  * corrupt at different positions can repair each other. A repair torn by a crash is detected again.
  */
-
 import type { RaftGroup, RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
 import type { Log } from '../../../std/log.ts';

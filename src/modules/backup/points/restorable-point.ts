@@ -1,5 +1,4 @@
 /** Chooses the recovery point for a restore, and checks its objects before anything is created. */
-
 import pMap from 'p-map';
 import { crc32c } from '../../../std/crc32c.ts';
 import type { ObjectStore } from '../../../std/object-store.ts';
