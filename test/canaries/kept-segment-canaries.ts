@@ -227,6 +227,15 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     replace: 'if (false) onDamage',
   },
   {
+    name: 'missing-map-replaced',
+    bug: 'New rows begin a file in the place of a missing map, and are lost when that is put back',
+    harness: 'story',
+    story: 'writesWithoutMap',
+    file: 'src/broker/partition/log/log-files.ts',
+    find: 'if (map?.isMissing)',
+    replace: 'if (false)',
+  },
+  {
     name: 'lost-row-holds-for-ever',
     bug: 'A lost row keeps its kept files although its batch is repaired',
     harness: 'story',

@@ -2,6 +2,7 @@ import type { Finding } from '../../admin-api/finding.ts';
 import { counted } from '../../std/counted.ts';
 import { sizeText } from '../../std/size-text.ts';
 import type { Collector, Obstacle } from '../partition/kept/collector.ts';
+import { MAP_SUFFIX } from '../partition/kept/hole-map.ts';
 
 /** A repair, or the cleanup after a start, usually removes an obstacle sooner. */
 const STUCK_MS = 60_000;
@@ -48,7 +49,7 @@ export function* keptFindings({ brokerId, collector, damagedReplicas, nowMs }: K
         'If you have the files, stop the broker and put them back. If they are lost and this finding stays, trim the partitions that its log names as corrupt',
     };
     // Without its maps, a broker cannot tell which bytes are dead.
-    return;
+    if (missingPaths.some((path) => path.endsWith(MAP_SUFFIX))) return;
   }
   const stuck = [...obstacles.values()].filter(({ sinceMs }) => nowMs - sinceMs >= STUCK_MS);
   if (stuck[0] !== undefined) {

@@ -36,7 +36,7 @@ export class HoleMap implements KeptRange {
   liveBytes = 0;
   /** A read has met rows that are corrupt, unreadable or missing. */
   hasLostRows = false;
-  /** The last read did not find its file. */
+  /** Its file was not found when last needed. Such a map gets no new holes. */
   isMissing = false;
   /** So many rows were lost when a repair last found all batches of the segment. */
   repairedRows = 0;

@@ -34,7 +34,7 @@ interface RestoredFiles {
   /** The names of its other files. */
   readonly names: readonly string[];
   /** The sizes of its maps, by path. */
-  readonly maps: ReadonlyMap<string, number>;
+  readonly maps: ReadonlyMap<HoleMap, number>;
 }
 
 interface ObsoleteFile {
@@ -86,6 +86,9 @@ export class LogFiles {
     segment.unsynced ??= await this.#resources.files.use(segment.logPath, { create: true });
     const { file } = segment.unsynced;
     const { holes: map, writtenBytes } = segment;
+    // Their rows would begin a new file, which is lost when an operator puts the missing one back.
+    if (map?.isMissing)
+      for (const hole of map.unwritten.splice(map.passedRows)) this.#resources.kept.count(map, hole, -1);
     const end = pieces.reduce((sum, { length }) => sum + length, writtenBytes);
     const holes = map?.unwritten.slice(map.passedRows).filter(({ position }) => position < end) ?? [];
     if (holes.length === 0) await file.write(writtenBytes, pieces);
@@ -301,7 +304,7 @@ export class LogFiles {
   /** Adopts a checkpoint's files. Rejects with {@link PartitionDamageError} if a log file is missing or short. */
   async restore(segments: readonly LogSegment[], names: readonly string[]): Promise<void> {
     const maps = segments.flatMap(({ holes }) =>
-      holes === undefined ? [] : [[holes.path, holes.rows * ROW_BYTES] as const],
+      holes === undefined ? [] : [[holes, holes.rows * ROW_BYTES] as const],
     );
     this.#inheritance = { segments, names, maps: new Map(maps) };
     for (const segment of segments) await this.#checkSize(segment.logPath, segment.sizeBytes);
@@ -326,7 +329,7 @@ export class LogFiles {
     const { disk } = this.#resources;
     const names = await disk.list(this.#directory);
     this.#hasDirectory = names.length > 0;
-    const expected = new Map(maps);
+    const expected = new Map(maps.entries().map(([{ path }, sizeBytes]) => [path, sizeBytes]));
     for (const segment of segments) {
       const { offsetIndex, timeIndex } = segment;
       expected.set(segment.logPath, segment.writtenBytes);
@@ -348,7 +351,7 @@ export class LogFiles {
       const isIndexed = await this.#hasIndexes(segment, expected);
       if (!isIndexed) segment.isIndexDamaged = true;
     }
-    for (const [path, sizeBytes] of maps) await this.#cut(path, sizeBytes);
+    for (const [map, sizeBytes] of maps) map.isMissing = !(await this.#cut(map.path, sizeBytes));
     this.#inheritance = undefined;
   }
 
@@ -430,15 +433,18 @@ export class LogFiles {
     return true;
   }
 
-  async #cut(path: string, sizeBytes: number): Promise<void> {
-    // If the file has gone missing since the restore, the next read reports that.
-    if (((await this.#resources.disk.sizeOf(path)) ?? 0) <= sizeBytes) return;
+  /** False if the file is missing, which the next read reports. */
+  async #cut(path: string, sizeBytes: number): Promise<boolean> {
+    const foundBytes = await this.#resources.disk.sizeOf(path);
+    if (foundBytes === undefined) return false;
+    if (foundBytes <= sizeBytes) return true;
     const file: DiskFile = await this.#resources.disk.openFile(path);
     try {
       await file.truncate(sizeBytes);
     } finally {
       await file.close();
     }
+    return true;
   }
 
   async #checkSize(path: string, sizeBytes: number): Promise<void> {

@@ -456,6 +456,7 @@ export class SegmentedLog implements TailOwner, HoleOwner {
       kept.own(segment.holes, segment, this);
     }
     const map = segment.holes;
+    if (map.isMissing) return;
     // The WAL has moved an earlier entry past this one, and rows must be in order of id.
     if (keptId < map.lastId) return;
     const hole = { ...batch, row: map.rows, position: segment.sizeBytes, isFilled: false };

@@ -102,6 +102,33 @@ export async function forgottenMaps(seed: number): Promise<void> {
   if (problems.some(({ code }) => code.startsWith('dead-bytes'))) throw new Violation('Doctor calls live bytes dead');
 }
 
+/** Producers go on while the map of an active segment is missing. Putting it back must not hide their batches. */
+export async function writesWithoutMap(seed: number): Promise<void> {
+  const stage = new KeptStage(seed, {}, NO_SCRUB);
+  const { node, random } = stage;
+  await stage.begin(['some']);
+  await stage.configure('some', { 'segment.bytes': `${2 ** 24}` });
+  await stage.write(['some'], 120);
+  await stage.restart();
+  await stage.write(['some'], 120);
+  if (seed % 2 === 0) await stage.step(node.stop());
+  else node.crash(random, false);
+  stage.damaged.add(node.brokerId);
+  const putBack = takeAway(stage, stage.mapPaths());
+  const usual = node.disk.onOperation;
+  // The replay must come before the collector's first look at the map.
+  node.disk.onOperation = (operation) => (operation.path.endsWith('.map') ? { delayMs: 3_000 } : usual(operation));
+  await stage.startNode();
+  await stage.write(['some'], 120);
+  node.disk.onOperation = usual;
+  await stage.step(node.stop());
+  for (const path of stage.mapPaths()) node.disk.loseFile(path);
+  await putBack();
+  await stage.write(['some'], 60);
+  await stage.restart();
+  await stage.expectRecords('some');
+}
+
 /** A kept file of the only replica is deleted while its broker runs. */
 export async function deletedKeptFile(seed: number): Promise<void> {
   const stage = new KeptStage(seed);

@@ -10,6 +10,7 @@ import {
   lostKeptFiles,
   lostRow,
   unreadableDeletedBatch,
+  writesWithoutMap,
 } from './kept-damage.ts';
 import { keptFullDisk } from './kept-full-disk.ts';
 import { keptPowerLoss } from './kept-power-loss.ts';
@@ -23,6 +24,7 @@ export const KEPT_STORIES = {
   corruptKeptFile,
   deletedKeptFile,
   forgottenMaps,
+  writesWithoutMap,
   lostRow,
   unreadableDeletedBatch,
   keptWithoutWal,
