@@ -6,6 +6,7 @@ const POWER = { harness: 'story', story: 'keptPowerLoss' } as const;
 const FULL = { harness: 'story', story: 'keptFullDisk' } as const;
 const ERASED = { harness: 'story', story: 'erasedRecords' } as const;
 const FORGOTTEN = { harness: 'story', story: 'forgottenMaps' } as const;
+const EXPIRING = { harness: 'story', story: 'expiringHoles' } as const;
 const CORRUPT = { harness: 'story', story: 'corruptKeptFile' } as const;
 
 export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
@@ -171,9 +172,9 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     bug: 'Each attempt at a corrupt kept file has only one of its segments repaired',
     ...CORRUPT,
     file: `${KEPT}/collector.ts`,
-    find: 'await pMap(maps, ([map, owner]) => this.#fill({ map, ...owner }, keptId), {',
+    find: 'await pMap(maps, ([map, owner]) => this.#fill({ map, ...owner }, keptId, patienceMs), {',
     replace:
-      'await (async (_) => { for (const [map, owner] of maps) { const one = await this.#fill({ map, ...owner }, keptId); if (one) return [one]; } return []; })({',
+      'await (async (_) => { for (const [map, owner] of maps) { const one = await this.#fill({ map, ...owner }, keptId, patienceMs); if (one) return [one]; } return []; })({',
   },
   {
     name: 'repaired-hole-stays-open',
@@ -234,6 +235,22 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     file: 'src/broker/partition/log/log-files.ts',
     find: 'if (map?.isMissing)',
     replace: 'if (false)',
+  },
+  {
+    name: 'expiring-holes-filled',
+    bug: 'The collector writes batches again just before retention deletes them',
+    ...EXPIRING,
+    file: `${KEPT}/collector.ts`,
+    find: 'if (isExpiring &&',
+    replace: 'if (false &&',
+  },
+  {
+    name: 'expiry-awaited-for-ever',
+    bug: 'The collector waits for a deletion that is long overdue',
+    ...EXPIRING,
+    file: `${KEPT}/collector.ts`,
+    find: 'Math.abs(segment.createdTimeMs',
+    replace: '(segment.createdTimeMs',
   },
   {
     name: 'lost-row-holds-for-ever',

@@ -12,12 +12,15 @@ import { FillReserve } from './fill-reserve.ts';
 import { covers, type HoleMap } from './hole-map.ts';
 import type { Keeper } from './keeper.ts';
 import { KEPT_DIRECTORY, type KeptFile } from './kept-files.ts';
+import { holesIn } from './map-rows.ts';
 import { findUnowned, survey } from './survey.ts';
 
 /** A file with fewer dead bytes is not worth writing again. Its frames and slots alone take about 4%. */
 const FILE_DEAD_SHARE_MIN = 1 / 8;
 /** With more, writing the rest again costs so little that it is not worth waiting for it to die. */
 const FILE_DEAD_SHARE_CHEAP = 3 / 4;
+/** A file may live longer by this share of its age if its batches are about to be deleted. */
+const PATIENCE_SHARE = 1 / 5;
 /** After work that is not urgent, the collector rests this many times as long. */
 const REST_FACTOR = 3;
 /** Doctor mentions dead bytes from this share of the partitions' size. */
@@ -42,6 +45,9 @@ export interface Obstacle {
 }
 
 type Blocker = Pick<Obstacle, 'kind' | 'path'>;
+/** Some batches are left, because they will soon be deleted. */
+const EXPIRING = 'expiring';
+type Outcome = Blocker | typeof EXPIRING | undefined;
 
 export class Collector {
   readonly task: BackgroundTask;
@@ -156,11 +162,20 @@ export class Collector {
     return nowMs - this.#seen.get(file)!.sinceMs >= waitMs || keeper.spareBytes < 0;
   }
 
+  /** How long a busy broker waits for a segment's deletion, instead of writing its batches again. */
+  #patienceMs(file: KeptFile): number {
+    const { resources, keeper } = this.#options;
+    const { ageMsMax, settleMs } = resources.kept.settings;
+    const ageMs = resources.clock.wallMs() - file.createdMs;
+    const isPressing = file.isMissing || keeper.spareBytes < 0 || ageMsMax <= ageMs;
+    return isPressing || keeper.isIdle ? 0 : settleMs + PATIENCE_SHARE * ageMs;
+  }
+
   async #collect(file: KeptFile): Promise<void> {
     const { kept, clock } = this.#options.resources;
     const deadBytes = deadBytesOf(file);
-    const obstacle = await this.#fillAll(file.id);
-    if (this.#isStopped) return;
+    const obstacle = await this.#fillAll(file.id, this.#patienceMs(file));
+    if (this.#isStopped || obstacle === EXPIRING) return;
     if (obstacle !== undefined) {
       const nowMs = clock.monotonicMs();
       const sinceMs = this.obstacles.get(file)?.sinceMs ?? nowMs;
@@ -182,7 +197,7 @@ export class Collector {
   }
 
   /** No hole can be added for a file that the WAL has released. */
-  async #fillAll(keptId: number): Promise<Blocker | undefined> {
+  async #fillAll(keptId: number, patienceMs: number): Promise<Outcome> {
     const { kept } = this.#options.resources;
     const filled = new Set<HoleMap>();
     // A log may be closed or opened meanwhile.
@@ -192,22 +207,25 @@ export class Collector {
       const maps = [...kept.maps].filter(([map]) => covers(map, keptId) && !filled.has(map));
       if (maps.length === 0) return undefined;
       // An obstacle stops no other segment, so that a corrupt file has all of them repaired at once.
-      const found = await pMap(maps, ([map, owner]) => this.#fill({ map, ...owner }, keptId), {
+      const found = await pMap(maps, ([map, owner]) => this.#fill({ map, ...owner }, keptId, patienceMs), {
         concurrency: FILLS_MAX,
       });
-      const blocker = found.find((each) => each !== undefined);
+      const blocker = found.find((each) => typeof each === 'object') ?? found.find((each) => each === EXPIRING);
       if (blocker !== undefined) return blocker;
       for (const [map] of maps) filled.add(map);
     }
   }
 
-  async #fill(target: Pick<Filling, 'map' | 'segment' | 'log'>, keptId: number): Promise<Blocker | undefined> {
+  async #fill(target: Pick<Filling, 'map' | 'segment' | 'log'>, keptId: number, patienceMs: number): Promise<Outcome> {
     const { resources } = this.#options;
     const { map, segment, log } = target;
     const path = segment.logPath;
     if (map.isClosed || this.#isStopped) return undefined;
     // The WAL has moved their entries, and waits for the checkpoint that writes these rows.
     if (map.unwritten.some(({ place }) => place.keptId === keptId)) return { kind: 'unwritten', path };
+    // A segment that is much older than the last one became is not going to follow it.
+    const isExpiring = Math.abs(segment.createdTimeMs + log.lifespanMs - resources.clock.wallMs()) < patienceMs;
+    if (isExpiring && (await holesIn(resources.kept, map, keptId)).length > 0) return EXPIRING;
     try {
       const filledBytes = await fillHoles({ ...target, resources, reserve: this.#reserve }, keptId);
       this.totals.filledBytes += filledBytes;

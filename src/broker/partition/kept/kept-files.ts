@@ -44,6 +44,8 @@ export interface KeptFile {
 export interface HoleOwner {
   readonly directory: string;
   readonly commonStartOffset: number;
+  /** The age at which its last segment was deleted. Infinite if this process has seen none go. */
+  readonly lifespanMs: number;
   dropMap(segment: LogSegment): void;
 }
 

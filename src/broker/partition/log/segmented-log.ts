@@ -102,6 +102,7 @@ export class SegmentedLog implements TailOwner, HoleOwner {
   rebuilds = 0;
   /** True if consumers read here, so written pages stay cached. A follower frees pages once they are written. */
   keepsTail = true;
+  lifespanMs = Number.POSITIVE_INFINITY;
 
   /** `directory` is relative to the data directory. `settings` is called on every append. */
   constructor(resources: PartitionResources, directory: string, settings: () => LogSettings) {
@@ -612,7 +613,11 @@ export class SegmentedLog implements TailOwner, HoleOwner {
 
   /** Drops the whole segments below `offset`, and moves neither the log start nor the common start. */
   dropBelow(offset: number): void {
-    while (this.#segments.length > 0 && this.#segments[0]!.nextOffset <= offset) this.#drop(this.#segments.shift()!);
+    while (this.#segments.length > 0 && this.#segments[0]!.nextOffset <= offset) {
+      const oldest = this.#segments.shift()!;
+      this.lifespanMs = this.#resources.clock.wallMs() - oldest.createdTimeMs;
+      this.#drop(oldest);
+    }
     this.#releaseDropped();
   }
 

@@ -1,6 +1,7 @@
 /** Scripted scenarios for large batches that stay in kept WAL segments. */
 import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
 import { Violation } from '../../raft-oracle.ts';
+import { deleteRecords } from '../tiered-topic.ts';
 import {
   corruptKeptFile,
   deletedKeptFile,
@@ -35,6 +36,7 @@ export const KEPT_STORIES = {
   readWhileCollected,
   droppedHoles,
   lateMap,
+  expiringHoles,
 };
 
 /** A deleted topic leaves no byte on the disk, although every kept file is mostly live and the broker is then idle. */
@@ -168,4 +170,30 @@ async function lateMap(seed: number): Promise<void> {
   node.crash(stage.random, false);
   await stage.startNode();
   await stage.expectRecords('topic');
+}
+
+/** Two topics were trimmed together, and now only one is. The collector waits for the other, but not for ever. */
+async function expiringHoles(seed: number): Promise<void> {
+  const stage = new KeptStage(seed, { deadShareMax: 0.7 });
+  const { time } = stage;
+  const topics = ['early', 'late'];
+  await stage.begin(topics, [1, 2, 3]);
+  const trim = async (topic: string): Promise<void> => {
+    const { endOffset } = stage.machineOf(topic).log;
+    await stage.retry(() => deleteRecords(stage, endOffset, topic), STEP_MS, 'Nothing is deleted');
+  };
+  await stage.write(topics, 100);
+  await time.runFor(60_000);
+  for (const topic of topics) await trim(topic);
+  await time.runFor(5_000);
+
+  await stage.write(topics, 100);
+  const released = stage.releasedPaths();
+  await time.runFor(60_000);
+  await trim('early');
+  await time.runFor(5_000);
+  const isHalfCollected = (): boolean =>
+    stage.keptPaths().filter((path) => released.includes(path)).length <= released.length / 2;
+  if (isHalfCollected()) throw new Violation('Batches are written again just before their deletion');
+  await stage.until(isHalfCollected, STEP_MS, 'The collector waits for a deletion that does not come');
 }
