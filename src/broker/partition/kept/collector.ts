@@ -175,8 +175,8 @@ export class Collector {
     const { kept, clock } = this.#options.resources;
     const deadBytes = deadBytesOf(file);
     const obstacle = await this.#fillAll(file.id, this.#patienceMs(file));
-    if (this.#isStopped || obstacle === EXPIRING) return;
-    if (obstacle !== undefined) {
+    if (this.#isStopped) return;
+    if (typeof obstacle === 'object') {
       const nowMs = clock.monotonicMs();
       const sinceMs = this.obstacles.get(file)?.sinceMs ?? nowMs;
       // Each attempt at a corrupt file starts a repair, which reads its whole segment.
@@ -185,6 +185,7 @@ export class Collector {
       return;
     }
     this.obstacles.delete(file);
+    if (obstacle === EXPIRING) return;
     kept.forget(file);
     await this.#reserve.replenish(file.path);
     await kept.disk.removeFile(file.path);
@@ -223,7 +224,7 @@ export class Collector {
     if (map.isClosed || this.#isStopped) return undefined;
     // The WAL has moved their entries, and waits for the checkpoint that writes these rows.
     if (map.unwritten.some(({ place }) => place.keptId === keptId)) return { kind: 'unwritten', path };
-    // A segment that is much older than the last one became is not going to follow it.
+    // A deletion that is long overdue may never come.
     const isExpiring = Math.abs(segment.createdTimeMs + log.lifespanMs - resources.clock.wallMs()) < patienceMs;
     if (isExpiring && (await holesIn(resources.kept, map, keptId)).length > 0) return EXPIRING;
     try {
