@@ -44,10 +44,14 @@ export interface Obstacle {
   readonly retryMs: number;
 }
 
-type Blocker = Pick<Obstacle, 'kind' | 'path'>;
-/** Some batches are left, because they will soon be deleted. */
-const EXPIRING = 'expiring';
-type Outcome = Blocker | typeof EXPIRING | undefined;
+/** Why some holes are left. Those of a segment that will soon be deleted are no problem. */
+type Blocker = Pick<Obstacle, 'kind' | 'path'> | { readonly kind: 'expiring' };
+
+interface Urgency {
+  readonly isUrgent: boolean;
+  /** How long it waits for a segment's deletion, instead of writing its batches again. */
+  readonly patienceMs: number;
+}
 
 export class Collector {
   readonly task: BackgroundTask;
@@ -56,7 +60,7 @@ export class Collector {
   /** The size of the kept files, and what of it no hole needs. The latter leaves out the files that the WAL has. */
   keptBytes = 0;
   deadBytes = 0;
-  /** The dead bytes that it is going to collect at once. */
+  /** The dead bytes that it collects without rest. Some may wait for batches that are about to expire. */
   overdueBytes = 0;
   /** Much space will come back, if not at once. */
   isWasteful = false;
@@ -108,8 +112,8 @@ export class Collector {
       if (this.#isStopped || startMs > endMs) return this.task.trigger();
       const urgency = this.#urgencyOf(file, startMs);
       if (urgency === undefined) continue;
-      await this.#collect(file);
-      if (urgency === 'idle') this.#restsUntilMs = startMs + (1 + REST_FACTOR) * (clock.monotonicMs() - startMs);
+      await this.#collect(file, urgency.patienceMs);
+      if (!urgency.isUrgent) this.#restsUntilMs = startMs + (1 + REST_FACTOR) * (clock.monotonicMs() - startMs);
     }
   }
 
@@ -135,9 +139,9 @@ export class Collector {
     return released.sort((a, b) => a.liveBytes - b.liveBytes);
   }
 
-  #urgencyOf(file: KeptFile, nowMs: number): 'now' | 'idle' | undefined {
+  #urgencyOf(file: KeptFile, nowMs: number): Urgency | undefined {
     const { resources, keeper } = this.#options;
-    const { ageMsMax, idleAgeMs } = resources.kept.settings;
+    const { ageMsMax, idleAgeMs, settleMs } = resources.kept.settings;
     if (nowMs < (this.obstacles.get(file)?.retryMs ?? nowMs)) return undefined;
     const wallMs = resources.clock.wallMs();
     // A clock that was ahead must not put off the erasure.
@@ -145,10 +149,11 @@ export class Collector {
     const ageMs = wallMs - file.createdMs;
     const isRipe = this.#isRipe(file, nowMs);
     // An attempt at a missing file has all its batches repaired.
-    if (file.isMissing) return 'now';
-    if (file.liveBytes <= 0 || ageMs >= ageMsMax || (this.overdueBytes > 0 && isRipe)) return 'now';
+    if (file.isMissing || ageMs >= ageMsMax) return { isUrgent: true, patienceMs: 0 };
+    const patienceMs = keeper.isIdle || keeper.spareBytes < 0 ? 0 : settleMs + PATIENCE_SHARE * ageMs;
+    if (file.liveBytes <= 0 || (this.overdueBytes > 0 && isRipe)) return { isUrgent: true, patienceMs };
     const isDue = isRipe || ageMs >= idleAgeMs;
-    return isDue && keeper.isIdle && nowMs >= this.#restsUntilMs ? 'idle' : undefined;
+    return isDue && keeper.isIdle && nowMs >= this.#restsUntilMs ? { isUrgent: false, patienceMs } : undefined;
   }
 
   /** Whether enough of the file is dead, and the rest is not about to follow. */
@@ -162,30 +167,21 @@ export class Collector {
     return nowMs - this.#seen.get(file)!.sinceMs >= waitMs || keeper.spareBytes < 0;
   }
 
-  /** How long a busy broker waits for a segment's deletion, instead of writing its batches again. */
-  #patienceMs(file: KeptFile): number {
-    const { resources, keeper } = this.#options;
-    const { ageMsMax, settleMs } = resources.kept.settings;
-    const ageMs = resources.clock.wallMs() - file.createdMs;
-    const isPressing = file.isMissing || keeper.spareBytes < 0 || ageMsMax <= ageMs;
-    return isPressing || keeper.isIdle ? 0 : settleMs + PATIENCE_SHARE * ageMs;
-  }
-
-  async #collect(file: KeptFile): Promise<void> {
+  async #collect(file: KeptFile, patienceMs: number): Promise<void> {
     const { kept, clock } = this.#options.resources;
     const deadBytes = deadBytesOf(file);
-    const obstacle = await this.#fillAll(file.id, this.#patienceMs(file));
+    const blocker = await this.#fillAll(file.id, patienceMs);
     if (this.#isStopped) return;
-    if (typeof obstacle === 'object') {
+    if (blocker !== undefined && blocker.kind !== 'expiring') {
       const nowMs = clock.monotonicMs();
       const sinceMs = this.obstacles.get(file)?.sinceMs ?? nowMs;
       // Each attempt at a corrupt file starts a repair, which reads its whole segment.
-      const backoffMs = obstacle.kind === 'damage' ? Math.min(BACKOFF_MS_MAX, (nowMs - sinceMs) / 2) : 0;
-      this.obstacles.set(file, { ...obstacle, sinceMs, retryMs: nowMs + kept.settings.retryMs + backoffMs });
+      const backoffMs = blocker.kind === 'damage' ? Math.min(BACKOFF_MS_MAX, (nowMs - sinceMs) / 2) : 0;
+      this.obstacles.set(file, { ...blocker, sinceMs, retryMs: nowMs + kept.settings.retryMs + backoffMs });
       return;
     }
     this.obstacles.delete(file);
-    if (obstacle === EXPIRING) return;
+    if (blocker !== undefined) return;
     kept.forget(file);
     await this.#reserve.replenish(file.path);
     await kept.disk.removeFile(file.path);
@@ -198,7 +194,7 @@ export class Collector {
   }
 
   /** No hole can be added for a file that the WAL has released. */
-  async #fillAll(keptId: number, patienceMs: number): Promise<Outcome> {
+  async #fillAll(keptId: number, patienceMs: number): Promise<Blocker | undefined> {
     const { kept } = this.#options.resources;
     const filled = new Set<HoleMap>();
     // A log may be closed or opened meanwhile.
@@ -211,13 +207,17 @@ export class Collector {
       const found = await pMap(maps, ([map, owner]) => this.#fill({ map, ...owner }, keptId, patienceMs), {
         concurrency: FILLS_MAX,
       });
-      const blocker = found.find((each) => typeof each === 'object') ?? found.find((each) => each === EXPIRING);
-      if (blocker !== undefined) return blocker;
+      const blockers = found.filter((each) => each !== undefined);
+      if (blockers.length > 0) return blockers.find(({ kind }) => kind !== 'expiring') ?? blockers[0];
       for (const [map] of maps) filled.add(map);
     }
   }
 
-  async #fill(target: Pick<Filling, 'map' | 'segment' | 'log'>, keptId: number, patienceMs: number): Promise<Outcome> {
+  async #fill(
+    target: Pick<Filling, 'map' | 'segment' | 'log'>,
+    keptId: number,
+    patienceMs: number,
+  ): Promise<Blocker | undefined> {
     const { resources } = this.#options;
     const { map, segment, log } = target;
     const path = segment.logPath;
@@ -226,7 +226,7 @@ export class Collector {
     if (map.unwritten.some(({ place }) => place.keptId === keptId)) return { kind: 'unwritten', path };
     // A deletion that is long overdue may never come.
     const isExpiring = Math.abs(segment.createdTimeMs + log.lifespanMs - resources.clock.wallMs()) < patienceMs;
-    if (isExpiring && (await holesIn(resources.kept, map, keptId)).length > 0) return EXPIRING;
+    if (isExpiring && (await holesIn(resources.kept, map, keptId)).length > 0) return { kind: 'expiring' };
     try {
       const filledBytes = await fillHoles({ ...target, resources, reserve: this.#reserve }, keptId);
       this.totals.filledBytes += filledBytes;
