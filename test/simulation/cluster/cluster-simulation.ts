@@ -923,8 +923,8 @@ export class ClusterSimulation {
   }
 
   async #judge(core: readonly SimulatedNode[]): Promise<Verdict> {
-    // A calm period leaves thousands of tiny objects in the bucket, which are read one by one.
-    const readMs = CONVERGE_MS + (this.plan.tier === undefined ? 0 : this.plan.calmMs) + this.#smallReadsMs;
+    // A calm period leaves thousands of tiny segments, on the disk or in the bucket, which are read one by one.
+    const readMs = CONVERGE_MS + this.plan.calmMs + this.#smallReadsMs;
     const read = await this.#settle(this.#workload.readEverything(), readMs, 'Reading everything at the end');
     this.#history.nemesis(Mark.finalReads, read);
     for (const workload of [...this.#workloads, this.#kafkajs]) {
