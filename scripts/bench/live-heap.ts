@@ -1,9 +1,10 @@
-/** The heap of a broker that runs with `--expose-gc --require HEAP_PROBE`, after a collection. */
+/** The heap of a broker that runs with {@link HEAP_ARGUMENTS}, after a collection. */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { BenchCluster } from './bench-cluster.ts';
 
-export const HEAP_PROBE = fileURLToPath(new URL('heap-probe.cjs', import.meta.url));
+const HEAP_PROBE = fileURLToPath(new URL('heap-probe.cjs', import.meta.url));
+export const HEAP_ARGUMENTS: readonly string[] = ['--expose-gc', '--require', HEAP_PROBE];
 
 export async function heapMb(cluster: BenchCluster, id: number): Promise<number> {
   const file = cluster.fileOf(id, 'heap');

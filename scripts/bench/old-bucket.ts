@@ -11,7 +11,7 @@ import { createTopic, leadersOf, openConnection } from '../../test/support/clien
 import { metricTotal } from '../../test/support/metric-total.ts';
 import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
-import { HEAP_PROBE, heapMb } from './live-heap.ts';
+import { HEAP_ARGUMENTS, heapMb } from './live-heap.ts';
 import { longestTurnMs, TURN_PROBE } from './longest-turn.ts';
 import { MadeUpTopic } from './old-bucket/made-up-topic.ts';
 import { replaceStates } from './old-bucket/replace-states.ts';
@@ -51,7 +51,7 @@ async function run(objects: number): Promise<Figures> {
     'remote.log.manager.task.interval.ms': TIERING_MS,
     'log.retention.check.interval.ms': 5 * TIERING_MS,
   };
-  const nodeArguments = ['--expose-gc', '--require', TURN_PROBE, '--require', HEAP_PROBE];
+  const nodeArguments = [...HEAP_ARGUMENTS, '--require', TURN_PROBE];
   let figures: Figures = {};
   await withCluster({ ...options, nodeArguments, properties: () => properties }, async (cluster) => {
     await age(cluster, bucket, objects / options.partitions);

@@ -24,7 +24,7 @@ import { ROOT } from '../../test/support/build.ts';
 import { until } from '../../test/support/until.ts';
 import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
-import { HEAP_PROBE } from './live-heap.ts';
+import { HEAP_ARGUMENTS } from './live-heap.ts';
 import { rssMegabytesOf } from './machine.ts';
 import { againstDelayed, measureLateness } from './queue-delays.ts';
 import {
@@ -227,7 +227,7 @@ function againstBaseline(current: BenchCluster): Promise<void> {
   });
 }
 
-const nodeArguments = command.args[0] === 'delayed' ? ['--expose-gc', '--require', HEAP_PROBE] : [];
+const nodeArguments = command.args[0] === 'delayed' ? HEAP_ARGUMENTS : [];
 const COMPARISONS: Record<string, (cluster: BenchCluster) => Promise<void>> = {
   bullmq: (cluster) => againstBullmq(cluster, 'worker'),
   add: (cluster) => againstBullmq(cluster, 'add'),

@@ -1,4 +1,5 @@
 /** The workloads of volumes.ts. Each gets a new cluster whose WAL has its full size. */
+
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import { until } from '../../test/support/until.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 import type { Figures } from './in-turns.ts';
 import type { LimitedVolume } from './limited-volume.ts';
+import { heapMb } from './live-heap.ts';
 import { loadCluster } from './load-cluster.ts';
 import { takeSnapshot } from './machine.ts';
 import { filesBelow } from './page-cache.ts';
@@ -71,7 +73,8 @@ export const WORKLOADS = {
     await cluster.start([1]);
     const startMs = performance.now() - beganMs;
     await sleep(8_000);
-    return { 'start, ms': startMs, 'peak memory, MB': cluster.peakRssMb(1) };
+    // The peak mostly depends on how much of the WAL follows the last checkpoints.
+    return { 'start, ms': startMs, 'peak memory, MB': cluster.peakRssMb(1), 'live heap, MB': await heapMb(cluster, 1) };
   },
 
   /** Nine tenths of the bytes go to a topic with retention, and the rest to one that keeps everything. */

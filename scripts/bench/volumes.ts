@@ -2,6 +2,7 @@
  * `npx tsx scripts/bench/volumes.ts [WORKLOAD]`: three brokers on volumes with limited bandwidth. It compares one volume
  * with wal.dir, or this build with another. It needs root and the blkio controller of cgroup v1.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Argument, Command } from 'commander';
@@ -13,6 +14,7 @@ import { deleteTopic } from '../../test/support/clients/raw-client.ts';
 import { BUILT_BROKER, withCluster } from './bench-cluster.ts';
 import { type Figures, inTurns } from './in-turns.ts';
 import { LimitedVolume } from './limited-volume.ts';
+import { HEAP_ARGUMENTS } from './live-heap.ts';
 import { create, WORKLOADS } from './volume-workloads.ts';
 
 /** More than the WAL's limit, so that all its files exist. */
@@ -60,7 +62,7 @@ async function measure(main: string, names: readonly string[]): Promise<Figures>
     ...Object.fromEntries(names.map((name) => [name, mount(`${id}-${name}`)])),
   });
   let figures: Figures = {};
-  await withCluster({ main, port: options.port, properties }, async (cluster) => {
+  await withCluster({ main, port: options.port, properties, nodeArguments: HEAP_ARGUMENTS }, async (cluster) => {
     const { partitions, batch: batchBytes, segment: segmentBytesMin, seconds, kept } = options;
     await fill(await create({ cluster }, 'warm-up', 12), WARM_UP_BYTES);
     await deleteTopic(cluster.endpoints[0]!, 'warm-up');
