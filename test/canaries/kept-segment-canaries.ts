@@ -7,6 +7,7 @@ const FULL = { harness: 'story', story: 'keptFullDisk' } as const;
 const ERASED = { harness: 'story', story: 'erasedRecords' } as const;
 const FORGOTTEN = { harness: 'story', story: 'forgottenMaps' } as const;
 const EXPIRING = { harness: 'story', story: 'expiringHoles' } as const;
+const REMOVAL = { harness: 'story', story: 'interruptedRemoval' } as const;
 const CORRUPT = { harness: 'story', story: 'corruptKeptFile' } as const;
 
 export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
@@ -333,6 +334,22 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     story: 'keptBelowLevel',
     file: 'src/server/create-replicas.ts',
     find: ' && stateMachine.image.featureLevel >= LEVEL.keptSegments',
+    replace: '',
+  },
+  {
+    name: 'removal-not-finished',
+    bug: "A deleted topic's folder stays for good if a crash interrupts its removal (found by this simulation)",
+    ...REMOVAL,
+    file: 'src/broker/cluster/partition-registry.ts',
+    find: '=== replicaId) this.#forget(groupId);',
+    replace: '=== replicaId) this.#forget(groupId); else return onRemoved([replicaId]);',
+  },
+  {
+    name: 'finished-removal-not-synced',
+    bug: 'A removal is reported while a power loss can still bring the folder back',
+    ...REMOVAL,
+    file: 'src/broker/replicas/partitions.ts',
+    find: 'await unlessMissing(disk.syncDirectory(PARTITIONS_DIRECTORY));',
     replace: '',
   },
 ];

@@ -204,13 +204,9 @@ export class PartitionRegistry {
     const { brokerId, storeId, raft, onRemoved, fail } = this.#options;
     const { groupId, replicaId } = marker;
     if (marker.brokerId !== brokerId || marker.storeId !== storeId || this.#removing.has(replicaId)) return;
-    if (raft.get(groupId)?.replicaId !== replicaId) {
-      // Never created here, or deleted before a crash: the image will not place this id again.
-      onRemoved([replicaId]);
-      return;
-    }
-    this.#forget(groupId);
+    if (raft.get(groupId)?.replicaId === replicaId) this.#forget(groupId);
     this.#removing.add(replicaId);
+    // A replica that the WAL no longer has may still have files, if a crash interrupted its removal.
     raft.remove(groupId, replicaId).then(() => {
       this.#removing.delete(replicaId);
       onRemoved([replicaId]);

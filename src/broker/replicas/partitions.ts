@@ -5,6 +5,7 @@ import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import { assert } from '../../std/assert.ts';
 import { brokerId, type GroupId, type ReplicaId } from '../../std/brands.ts';
+import { unlessMissing } from '../../std/disk.ts';
 import type { DueTimes } from '../../std/due-time.ts';
 import type { Environment, TimerHandle } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
@@ -28,7 +29,7 @@ import type { Keeper } from '../partition/kept/keeper.ts';
 import { KEPT_DESCRIPTORS } from '../partition/kept/kept-files.ts';
 import type { PagePoolMachine } from '../partition/log/page-pool.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
-import { PARTITIONS_DIRECTORY } from '../partition/log/replica-directory.ts';
+import { PARTITIONS_DIRECTORY, replicaFolders } from '../partition/log/replica-directory.ts';
 import type { LogStart } from '../partition/log-start.ts';
 import { Partition } from '../partition/partition.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
@@ -434,9 +435,11 @@ export class Partitions {
   /** Finishes a replica removal that a crash interrupted. */
   async destroyRemains(removed: ReplicaId): Promise<void> {
     const { disk } = this.#options.machine;
-    for (const name of await disk.list(PARTITIONS_DIRECTORY)) {
-      if (name.endsWith(`.${removed}`)) await disk.removeDirectory(`${PARTITIONS_DIRECTORY}/${name}`);
+    for (const { replicaId, directory } of await replicaFolders(disk)) {
+      if (replicaId === removed) await disk.removeDirectory(directory);
     }
+    // A killed process may have removed the folder without a sync.
+    await unlessMissing(disk.syncDirectory(PARTITIONS_DIRECTORY));
   }
 
   #newDeletionTime(): DeletionTime {

@@ -1,7 +1,9 @@
 /** Scripted scenarios for large batches that stay in kept WAL segments. */
+
 import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { deleteRecords } from '../tiered-topic.ts';
+import { interruptedRemoval } from './interrupted-removal.ts';
 import {
   corruptKeptFile,
   deletedKeptFile,
@@ -37,6 +39,7 @@ export const KEPT_STORIES = {
   droppedHoles,
   lateMap,
   expiringHoles,
+  interruptedRemoval,
 };
 
 /** A deleted topic leaves no byte on the disk, although every kept file is mostly live and the broker is then idle. */
