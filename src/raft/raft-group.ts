@@ -151,7 +151,10 @@ export interface RaftGroups {
   all(): Iterable<RaftGroup>;
   /** Creates a replica (durable before it takes part). A replica id that exists already is returned as it is. */
   create(group: CreateGroup): RaftGroup;
-  /** Deletes a replica and its data, only on a committed deletion marker. Resolves when that is durable. */
+  /**
+   * Deletes a replica and its data, only on a committed deletion marker. Resolves when that is durable. Call it for an
+   * unknown replica too, because a crash may have left its files.
+   */
   remove(groupId: GroupId, replicaId: ReplicaId): Promise<void>;
   /** Undefined if no leader was announced, or if its broker has since died or lost its link. */
   leaderOf(groupId: GroupId): LeaderAnnouncement | undefined;

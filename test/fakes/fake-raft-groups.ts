@@ -193,7 +193,8 @@ export class FakeRaftGroups implements RaftGroups {
 
   async remove(groupId: GroupId, replicaId: ReplicaId): Promise<void> {
     const group = this.#groups.get(groupId);
-    assert(group?.replicaId === replicaId, 'The replica to remove exists');
+    // The driver would delete only the files that a crash has left.
+    if (group?.replicaId !== replicaId) return;
     this.#groups.delete(groupId);
     this.#network.sharedGroup(groupId).replicas.delete(this.brokerId);
     await group.stateMachine.destroy();
