@@ -62,7 +62,8 @@ async function measure(main: string, names: readonly string[]): Promise<Figures>
     ...Object.fromEntries(names.map((name) => [name, mount(`${id}-${name}`)])),
   });
   let figures: Figures = {};
-  await withCluster({ main, port: options.port, properties, nodeArguments: HEAP_ARGUMENTS }, async (cluster) => {
+  const nodeArguments = workload === WORKLOADS.restart ? HEAP_ARGUMENTS : [];
+  await withCluster({ main, port: options.port, properties, nodeArguments }, async (cluster) => {
     const { partitions, batch: batchBytes, segment: segmentBytesMin, seconds, kept } = options;
     await fill(await create({ cluster }, 'warm-up', 12), WARM_UP_BYTES);
     await deleteTopic(cluster.endpoints[0]!, 'warm-up');

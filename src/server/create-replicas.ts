@@ -8,6 +8,7 @@ import { ClusterObserver } from '../broker/events/cluster-observer.ts';
 import { EventLog } from '../broker/events/event-log.ts';
 import type { PartitionsOptions } from '../broker/replicas/partitions.ts';
 import { Partitions } from '../broker/replicas/partitions.ts';
+import { remainsDestroyer } from '../broker/replicas/replica-remains.ts';
 import { CheckpointCopier } from '../broker/salvage/checkpoint-copier.ts';
 import { DeletionsWriter } from '../broker/salvage/deletions-writer.ts';
 import { RaftDriver } from '../raft/driver/raft-driver.ts';
@@ -77,6 +78,7 @@ export function createReplicas(
   });
   stateMachine.onImageChanged(() => deletions.imageChanged(stateMachine.image));
   keeper.isAllowed = () => walVolume === undefined && stateMachine.image.featureLevel >= LEVEL.keptSegments;
+  const destroyRemains = remainsDestroyer(disk);
   const partitions = new Partitions({
     machine,
     config,
@@ -109,7 +111,7 @@ export function createReplicas(
     },
     onPeerFlushed: (peer, flushedLsn) => walMarker.heard(peer, flushedLsn),
     termAfterLoss: (replica, initialTerm) => salvaged.termAfterLoss(replica, initialTerm),
-    destroyRemains: (_, removed) => partitions.destroyRemains(removed),
+    destroyRemains: (_, removed) => destroyRemains(removed),
     readInitialState: (group) => partitions.readInitialState(group),
     fatal: fail,
     budgets: machine.budgets,

@@ -348,7 +348,7 @@ export const KEPT_SEGMENT_CANARIES: readonly Canary[] = [
     name: 'finished-removal-not-synced',
     bug: 'A removal is reported while a power loss can still bring the folder back',
     ...REMOVAL,
-    file: 'src/broker/replicas/partitions.ts',
+    file: 'src/broker/replicas/replica-remains.ts',
     find: 'await unlessMissing(disk.syncDirectory(PARTITIONS_DIRECTORY));',
     replace: '',
   },

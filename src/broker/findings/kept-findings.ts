@@ -71,7 +71,7 @@ export function* keptFindings({ brokerId, collector, damagedReplicas, nowMs }: K
       cause: 'Deleted records share kept WAL segments with live ones, which must be written again first',
       consequence:
         overdueBytes > 0
-          ? `It is freeing ${sizeText(overdueBytes)}. It waits for batches that are about to expire, and writing the others competes with producers for the disk`
+          ? `It is freeing ${sizeText(overdueBytes)}. It may wait for batches that are about to expire, and writing the others competes with producers for the disk`
           : 'Their space comes back after two rounds of retention, once the load is light or they have grown',
       remedy: 'Wait. If the amount keeps growing, the broker needs a faster disk',
     };

@@ -5,7 +5,6 @@ import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import { assert } from '../../std/assert.ts';
 import { brokerId, type GroupId, type ReplicaId } from '../../std/brands.ts';
-import { unlessMissing } from '../../std/disk.ts';
 import type { DueTimes } from '../../std/due-time.ts';
 import type { Environment, TimerHandle } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
@@ -29,7 +28,6 @@ import type { Keeper } from '../partition/kept/keeper.ts';
 import { KEPT_DESCRIPTORS } from '../partition/kept/kept-files.ts';
 import type { PagePoolMachine } from '../partition/log/page-pool.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
-import { PARTITIONS_DIRECTORY, replicaFolders } from '../partition/log/replica-directory.ts';
 import type { LogStart } from '../partition/log-start.ts';
 import { Partition } from '../partition/partition.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
@@ -430,16 +428,6 @@ export class Partitions {
     const logs = Array.from(this.#byStateMachine.values(), ({ stateMachine }) => stateMachine.log);
     if (this.#options.isSpaceShort()) await Promise.all(logs.map((log) => log.tidy()));
     else for (const log of logs) await log.tidy();
-  }
-
-  /** Finishes a replica removal that a crash interrupted. */
-  async destroyRemains(removed: ReplicaId): Promise<void> {
-    const { disk } = this.#options.machine;
-    for (const { replicaId, directory } of await replicaFolders(disk)) {
-      if (replicaId === removed) await disk.removeDirectory(directory);
-    }
-    // A killed process may have removed the folder without a sync.
-    await unlessMissing(disk.syncDirectory(PARTITIONS_DIRECTORY));
   }
 
   #newDeletionTime(): DeletionTime {
