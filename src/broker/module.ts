@@ -70,6 +70,8 @@ export interface ModuleParts {
   certificates?(): Iterable<{ readonly listener: string; readonly certificate: ListenerCertificate }>;
   /** Why the cluster is rejecting writes, if it is. Called for every batch. */
   refuseProduce?(): string | undefined;
+  /** Only one module may have it. */
+  readonly refuseGrowth?: HandlerServices['refuseGrowth'];
   /** Clients cannot connect before it resolves. */
   beforeServing?(): Promise<void>;
   stop?(): void | Promise<void>;

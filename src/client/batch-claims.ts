@@ -1,4 +1,7 @@
-/** Collects the job ids of a batch. A second job with the same id stays out of it, and shares the first one's outcome. */
+/**
+ * Collects the job ids of a batch. A second job with the same id stays out of it and shares the first one's outcome,
+ * unless it replaces that one.
+ */
 import { encodeIdClaims, ID_CLAIMS_MAX, type IdClaim } from '../kafka-protocol/id-claims.ts';
 
 export interface RecordClaim extends Omit<IdClaim, 'index' | 'hash'> {
@@ -7,23 +10,25 @@ export interface RecordClaim extends Omit<IdClaim, 'index' | 'hash'> {
 }
 
 export class BatchClaims {
-  readonly #byHash = new Map<string, IdClaim>();
+  readonly #claims: IdClaim[] = [];
+  readonly #indexByHash = new Map<string, number>();
 
   get isFull(): boolean {
-    return this.#byHash.size >= ID_CLAIMS_MAX;
+    return this.#claims.length >= ID_CLAIMS_MAX;
   }
 
-  /** The position of the record that has this id already. */
-  indexOf({ hash }: RecordClaim): number | undefined {
-    return this.#byHash.get(hash)?.index;
+  /** The position of the record of which this one is a duplicate. */
+  indexOf({ hash, replaces }: RecordClaim): number | undefined {
+    return replaces ? undefined : this.#indexByHash.get(hash);
   }
 
-  add({ hash, runAtMs, windowMs }: RecordClaim, index: number): void {
-    this.#byHash.set(hash, { index, hash: Buffer.from(hash, 'latin1'), runAtMs, windowMs });
+  add({ hash, runAtMs, windowMs, replaces }: RecordClaim, index: number): void {
+    this.#claims.push({ index, hash: Buffer.from(hash, 'latin1'), runAtMs, windowMs, replaces });
+    this.#indexByHash.set(hash, index);
   }
 
   /** Undefined without ids. */
   encode(): Uint8Array | undefined {
-    return this.#byHash.size === 0 ? undefined : encodeIdClaims([...this.#byHash.values()]);
+    return this.#claims.length === 0 ? undefined : encodeIdClaims(this.#claims);
   }
 }

@@ -20,6 +20,8 @@ export interface Stored {
   readonly offset: number;
   /** Set for a record with a job id. If true, the offset is that of the job that has the id. */
   readonly isDuplicate?: boolean;
+  /** Set if an earlier job with the id is running. */
+  readonly followsRunningJob?: true;
 }
 
 export type WriteOutcome = Stored | 'not-stored' | 'unknown';
@@ -53,6 +55,8 @@ export interface WriterHost<R> {
   /** Called whenever a request has ended. */
   wake(): void;
 }
+
+type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number];
 
 interface Waiting<R> {
   readonly call: WriteCall<R>;
@@ -175,35 +179,39 @@ export class PartitionWriter<R extends OutgoingRecord> {
   }
 
   #produce(route: Route, batch: Batch<R>): void {
-    const send = async (): Promise<number | readonly TakenId[]> => {
+    const send = async (): Promise<PartitionResponse> => {
       batch.doubts++;
       try {
         const { responses } = await this.#host.produce(route, batch, this.#attemptMs);
         const own = responses[0]?.partitionResponses.find(({ index }) => index === this.partition);
         if (own === undefined) throw new Error(`The response of ${addressOf(route.leader)} omits ${this.name}`);
-        if (batch.jobIds !== undefined && FENCED.includes(own.errorCode)) return own.takenIds;
-        expectNone(this.name, own.errorCode, own.errorMessage);
-        return own.baseOffset;
+        if (batch.jobIds === undefined || !FENCED.includes(own.errorCode))
+          expectNone(this.name, own.errorCode, own.errorMessage);
+        return own;
       } catch (error) {
         if (error instanceof RequestError ? NOT_STORED.includes(error.code) : isConnectionRefused(error))
           batch.doubts--;
         throw error;
       }
     };
-    this.#await(route, send(), (result) =>
-      typeof result === 'number' ? this.#didStore(batch, result) : this.#didReject(batch, result),
+    this.#await(route, send(), (response) =>
+      response.errorCode === ErrorCode.NONE
+        ? this.#didStore(batch, response)
+        : this.#didReject(batch, response.takenIds),
     );
   }
 
-  #didStore({ positions }: Batch<R>, baseOffset: number): void {
+  #didStore({ positions }: Batch<R>, { baseOffset, successors }: PartitionResponse): void {
     const { partition } = this;
+    const waiting = new Set(successors);
     let nextPosition = 0;
     for (const [at, entry] of this.#outbox.stored(this.#host.client.clock.monotonicMs()).entries()) {
       const offset = baseOffset + positions[at]!;
       const isDuplicate = positions[at]! < nextPosition;
       if (!isDuplicate) nextPosition++;
       const hasId = entry.call.records[entry.index]!.claim !== undefined;
-      this.#settle(entry, hasId ? { partition, offset, isDuplicate } : { partition, offset });
+      const stored: Stored = hasId ? { partition, offset, isDuplicate } : { partition, offset };
+      this.#settle(entry, waiting.has(offset) ? { ...stored, followsRunningJob: true } : stored);
     }
   }
 

@@ -25,16 +25,22 @@ export const IDENTITY_REQUEST: ClientRequest<typeof initProducerIdApi> = {
   codeOf: (response) => response.errorCode,
 };
 
-/** With a `topicId`, the batches cannot end up in a later topic of the same name. */
+/**
+ * With a `topicId`, the batches cannot end up in a later topic of the same name. With a `partitionCount`, job ids cannot
+ * end up where they no longer belong.
+ */
 export function produceRequest(
-  topic: { readonly name: string; readonly topicId?: string },
+  {
+    partitionCount = -1,
+    ...topic
+  }: { readonly name: string; readonly topicId?: string; readonly partitionCount?: number },
   batches: readonly PartitionBatch[],
   timeoutMs: number,
 ): ClientRequest<typeof produceApi> {
   const partitionData = batches.map(({ partition, bytes, jobIds }) => ({
     index: partition,
     records: bytes,
-    ...(jobIds && { jobIds }),
+    ...(jobIds && { jobIds, partitionCount }),
   }));
   const body = { acks: -1, timeoutMs: Math.ceil(timeoutMs), topicData: [{ ...topic, partitionData }] };
   return { api: produceApi, body, maxVersion: topic.topicId === undefined ? 12 : 13 };

@@ -35,11 +35,11 @@ export async function setPartitionCount(
   client: KafkaClient,
   name: string,
   count: number,
-  { validateOnly = false } = {},
+  { validateOnly = false, isForced = false } = {},
 ): Promise<void> {
   const { results } = await client.askController({
     api: createPartitionsApi,
-    body: { topics: [{ name, count, assignments: null }], timeoutMs: 60_000, validateOnly },
+    body: { topics: [{ name, count, assignments: null }], timeoutMs: 60_000, validateOnly, isForced },
   });
   for (const { errorCode, errorMessage } of results) expectNone(`Topic ${name}`, errorCode, errorMessage);
 }

@@ -2,6 +2,7 @@
 
 import type { AnyApi } from './api.ts';
 import { backupApi, doctorApi, lakeApi, placementApi, recoveryApi, restoreApi } from './command-api.ts';
+import { jobIdsApi } from './job-ids-api.ts';
 import { addOffsetsToTxnApi } from './messages/add-offsets-to-txn.ts';
 import { addPartitionsToTxnApi } from './messages/add-partitions-to-txn.ts';
 import { alterClientQuotasApi } from './messages/alter-client-quotas.ts';
@@ -214,7 +215,7 @@ export const ApiKey = {
 /** Name of an API key, for logs and metrics. */
 export function apiName(key: number): string {
   return (
-    [...ALL_APIS, lakeApi, restoreApi, backupApi, placementApi, doctorApi, recoveryApi, schedulesApi].find(
+    [...ALL_APIS, lakeApi, restoreApi, backupApi, placementApi, doctorApi, recoveryApi, schedulesApi, jobIdsApi].find(
       (api) => api.key === key,
     )?.name ?? `Unknown${key}`
   );

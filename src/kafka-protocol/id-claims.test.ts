@@ -2,13 +2,14 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeIdClaims, encodeIdClaims, ID_WINDOW_MS_MAX, idClaimsProblem } from './id-claims.ts';
 
-const CLAIM = { index: 0, hash: Buffer.alloc(12), runAtMs: undefined, windowMs: 0 };
+const CLAIM = { index: 0, hash: Buffer.alloc(12), runAtMs: undefined, windowMs: 0, replaces: false };
 
 test('claims decode as they were encoded, and are valid', async () => {
   const claim = fc.record({
     hash: fc.uint8Array({ minLength: 12, maxLength: 12 }).map((bytes) => Buffer.from(bytes)),
     runAtMs: fc.option(fc.integer({ min: 0, max: 10 ** 13 - 1 }), { nil: undefined }),
     windowMs: fc.integer({ min: 0, max: ID_WINDOW_MS_MAX }),
+    replaces: fc.boolean(),
   });
   await fc.assert(
     fc.property(fc.array(claim, { minLength: 1 }), (parts) => {

@@ -1,7 +1,8 @@
 /**
  * The job ids that a batch asks for. A Produce request and the partition's command both carry them in this form.
  *
- *     claims = repeated (index of the record int32 | hash 12 bytes | runAtMs int64, -1 for none | windowMs int64)
+ *     claims = repeated (index of the record int32 | hash 12 bytes | runAtMs int64, -1 for none
+ *                        | replaces int8, from feature level 18 | windowMs int56)
  */
 
 export const ID_HASH_BYTES = 12;
@@ -10,7 +11,7 @@ export const ID_CLAIMS_MAX = 16_384;
 export const ID_WINDOW_MS_MAX = 366 * 86_400_000;
 /** A run-at header has 13 digits. */
 const RUN_AT_MS_MAX = 10 ** 13 - 1;
-const AT = { hash: 4, runAtMs: 16, windowMs: 24 };
+const AT = { hash: 4, runAtMs: 16, replaces: 24, windowMs: 24 };
 
 export interface IdClaim {
   /** The position of the job in its batch. */
@@ -20,6 +21,8 @@ export interface IdClaim {
   readonly runAtMs: number | undefined;
   /** How long the id stays taken even if the job is finished. */
   readonly windowMs: number;
+  /** The job cancels the one that has its id. */
+  readonly replaces: boolean;
 }
 
 /** A claim that the partition has rejected, with the offset of the job that has the id. */
@@ -30,12 +33,13 @@ export interface TakenId {
 
 export function encodeIdClaims(claims: readonly IdClaim[]): Uint8Array {
   const bytes = Buffer.allocUnsafe(claims.length * ID_CLAIM_BYTES);
-  for (const [row, { index, hash, runAtMs = -1, windowMs }] of claims.entries()) {
+  for (const [row, { index, hash, runAtMs = -1, windowMs, replaces }] of claims.entries()) {
     const at = row * ID_CLAIM_BYTES;
     bytes.writeInt32BE(index, at);
     bytes.set(hash, at + AT.hash);
     writeInt64(bytes, at + AT.runAtMs, runAtMs);
     writeInt64(bytes, at + AT.windowMs, windowMs);
+    if (replaces) bytes[at + AT.replaces] = 1;
   }
   return bytes;
 }
@@ -45,11 +49,13 @@ export function decodeIdClaims(encoded: Uint8Array): IdClaim[] {
   const claims: IdClaim[] = [];
   for (let at = 0; at + ID_CLAIM_BYTES <= bytes.length; at += ID_CLAIM_BYTES) {
     const runAtMs = readInt64(bytes, at + AT.runAtMs);
+    const replaces = bytes[at + AT.replaces] === 1;
     claims.push({
       index: bytes.readInt32BE(at),
       hash: encoded.subarray(at + AT.hash, at + AT.hash + ID_HASH_BYTES),
       runAtMs: runAtMs === -1 ? undefined : runAtMs,
-      windowMs: readInt64(bytes, at + AT.windowMs),
+      windowMs: readInt64(bytes, at + AT.windowMs, replaces ? 2 ** 24 : 0),
+      replaces,
     });
   }
   return claims;
@@ -76,6 +82,7 @@ function writeInt64(bytes: Buffer, at: number, value: number): void {
   bytes.writeUInt32BE(value >>> 0, at + 4);
 }
 
-function readInt64(bytes: Buffer, at: number): number {
-  return bytes.readInt32BE(at) * 2 ** 32 + bytes.readUInt32BE(at + 4);
+/** `flags` are the bits of the upper half that do not belong to the number. */
+function readInt64(bytes: Buffer, at: number, flags = 0): number {
+  return (bytes.readInt32BE(at) - flags) * 2 ** 32 + bytes.readUInt32BE(at + 4);
 }

@@ -17,6 +17,7 @@
 
 import { Codec, canDecompress, decompress } from './compression.ts';
 import { ErrorCode } from './error-codes.ts';
+import { kindsOf } from './job-kinds.ts';
 import { ExpansionError, ProtocolError } from './protocol-error.ts';
 import { boundedTime, claimedCodec, KNOWN_ATTRIBUTES, NO_PRODUCER_ID, RecordBatch } from './record-batch.ts';
 import { RECORD_BYTES_MIN, RecordCursor } from './record-cursor.ts';
@@ -63,6 +64,8 @@ export type Inspection =
       readonly maxTimestamp: number;
       /** The size of the decompressed records, if they were walked. */
       readonly walkedBytes?: number;
+      /** The kinds of its records as jobs, if they were walked. */
+      readonly kinds?: number | undefined;
       readonly decompressed?: Uint8Array;
     }
   | {
@@ -106,12 +109,12 @@ function inspect(batch: RecordBatch, givenBytes: number, limits: InspectionLimit
 
   const decompressed = recordsToWalk(batch, limits);
   if (decompressed === undefined) return { kind: 'accepted', batch, maxTimestamp: boundedTime(batch.maxTimestamp) };
-  const { maxTimestamp, badRecords, badCount, isInvalid } = walk(batch, decompressed, limits);
+  const { maxTimestamp, kinds, badRecords, badCount, isInvalid } = walk(batch, decompressed, limits);
   if (badCount === 0) {
     const walkedBytes = decompressed.length;
     return limits.keepsRecords === true
-      ? { kind: 'accepted', batch, maxTimestamp, walkedBytes, decompressed }
-      : { kind: 'accepted', batch, maxTimestamp, walkedBytes };
+      ? { kind: 'accepted', batch, maxTimestamp, kinds, walkedBytes, decompressed }
+      : { kind: 'accepted', batch, maxTimestamp, kinds, walkedBytes };
   }
   const count = `${badCount} of ${batch.recordCount} records`;
   const problem = limits.needsKeys
@@ -199,6 +202,7 @@ function mustWalk(batch: RecordBatch, limits: InspectionLimits): boolean {
 
 interface Walked {
   readonly maxTimestamp: number;
+  readonly kinds: number;
   readonly badRecords: readonly BadRecord[];
   readonly badCount: number;
   /** The problem is not a timestamp. */
@@ -216,10 +220,12 @@ function walk(batch: RecordBatch, bytes: Uint8Array, limits: InspectionLimits): 
   let mistimedCount = 0;
   let invalidCount = 0;
   let max = Number.NEGATIVE_INFINITY;
+  let kinds = 0;
   while (cursor.next()) {
     if (cursor.offsetDelta !== cursor.index) {
       throw new ProtocolError(`Record ${cursor.index} has offset delta ${cursor.offsetDelta}`);
     }
+    kinds |= kindsOf(cursor);
     const problem = problemOf(cursor, limits);
     if (problem !== undefined && invalidCount++ < listedRecordsMax) {
       const message = invalid.length < EXPLAINED_RECORDS_MAX ? problem : null;
@@ -236,8 +242,8 @@ function walk(batch: RecordBatch, bytes: Uint8Array, limits: InspectionLimits): 
     badRecords.push({ index: cursor.index, message });
   }
   return invalidCount > 0
-    ? { maxTimestamp: max, badRecords: invalid, badCount: invalidCount, isInvalid: true }
-    : { maxTimestamp: max, badRecords, badCount: mistimedCount, isInvalid: false };
+    ? { maxTimestamp: max, kinds, badRecords: invalid, badCount: invalidCount, isInvalid: true }
+    : { maxTimestamp: max, kinds, badRecords, badCount: mistimedCount, isInvalid: false };
 }
 
 function problemOf(record: RecordCursor, { needsKeys, runAtMaxMs }: InspectionLimits): string | undefined {

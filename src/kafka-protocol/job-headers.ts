@@ -1,7 +1,12 @@
-/** The headers that tell a handler where its job comes from. Brokers never act on them. */
+/** The headers that `add` and schedules give a job, besides its time. Brokers act only on `priority` and `tick`. */
 export const JOB_HEADER = {
   /** The id that was passed to `add`. */
   id: 'flotilla-job-id',
+  /** `high` or `low`. */
+  priority: 'flotilla-priority',
+  /** These two replace the worker's options for one job. They are decimal text. */
+  attempts: 'flotilla-attempts',
+  backoffMs: 'flotilla-backoff-ms',
   /** The id of the schedule that has added the job. */
   schedule: 'flotilla-schedule',
   /** The time of that schedule's tick, in milliseconds since 1970. */

@@ -5,7 +5,8 @@
 import { defineApi, type RequestOf, type ResponseOf } from './api.ts';
 import { array, bool, bytes, int8, int16, int32, int64, string, struct, text } from './schema.ts';
 
-export const SCHEDULE_ACTION = { list: 0, set: 1, remove: 2 } as const;
+/** `run` adds a job now, and needs feature level 18. */
+export const SCHEDULE_ACTION = { list: 0, set: 1, remove: 2, run: 3 } as const;
 export const EVERY_MS = { min: 1000, max: 366 * 86_400_000 };
 
 const timing = {
@@ -31,6 +32,8 @@ export const schedulesApi = defineApi({
       value: bytes('0+', { nullable: '0+' }),
       headers: array('0+', { key: string('0+'), value: bytes('0+', { nullable: '0+' }) }),
     }),
+    /** Only for `run`, which adds no job unless this is still the schedule's. So a repeated request adds no second. */
+    lastOffset: int64('0+', { tag: 0, default: -1 }),
   },
   response: {
     throttleTimeMs: int32('0+', { default: 0 }),
@@ -46,6 +49,9 @@ export const schedulesApi = defineApi({
       lastOffset: int64('0+'),
       /** That job has not started, so ticks add no further one. */
       isWaiting: bool('0+'),
+      /** The tick of that job. It is -1 without one, and below feature level 18. */
+      lastTickMs: int64('0+', { tag: 0, default: -1 }),
+      priority: string('0+', { tag: 1, default: 'normal' }),
     }),
   },
 });

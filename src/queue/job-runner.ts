@@ -1,13 +1,14 @@
 /** Runs the handler for each acquired record, and gives its lock an outcome. */
-import { JOB_HEADER } from '../kafka-protocol/job-headers.ts';
+
 import type { LogRecord } from '../kafka-protocol/records.ts';
-import { runAtIn } from '../kafka-protocol/run-at-header.ts';
 import { assert } from '../std/assert.ts';
 import type { Clock, Timers } from '../std/environment.ts';
 import { judge } from './job-errors.ts';
+import { type OwnRetries, ownDelayMs, ownRetriesIn } from './own-retries.ts';
 import { handBack, type Lock } from './partition-locks.ts';
 import type { GroupRules } from './prepare-queue.ts';
 import type { Handler, Job, WorkerOptions } from './queue.d.cts';
+import { originOf, withRecordFields } from './record-fields.ts';
 import type { Fate } from './reporter.ts';
 
 /** Handlers that block the event loop for longer are followed by a pause, for acknowledgements and renewals. */
@@ -127,17 +128,18 @@ export class JobRunner {
     if (lock.isLost) return this.#host.wake();
     assert(!lock.hasStarted && lock.outcome === undefined, 'A job would start twice, or after its outcome');
     lock.hasStarted = true;
-    const job = jobOf(this.#options, lock, record);
+    const own = ownRetriesIn(record.headers);
+    const job = jobOf(this.#options, lock, record, own);
     const vacate = (): void => {
       this.#running.delete(lock);
       this.#startSoon();
       this.#host.wake();
     };
-    inContext(job, () => this.#attempt(lock, job)).then(vacate, vacate);
+    inContext(job, () => this.#attempt(lock, job, own)).then(vacate, vacate);
   }
 
   /** Rejects if the attempt has failed, for the trace. */
-  async #attempt(lock: Lock, job: Job): Promise<unknown> {
+  async #attempt(lock: Lock, job: Job, own: OwnRetries): Promise<unknown> {
     const { timeoutMs } = this.#options;
     const timer =
       timeoutMs === undefined
@@ -154,21 +156,24 @@ export class JobRunner {
       lock.outcome ??= 'accept';
       return result;
     } catch (thrown) {
-      this.#fail(lock, job, thrown);
+      this.#fail(lock, job, own, thrown);
       throw thrown;
     } finally {
       timer?.cancel();
     }
   }
 
-  #fail(lock: Lock, job: Job, thrown: unknown): void {
+  #fail(lock: Lock, job: Job, own: OwnRetries, thrown: unknown): void {
     const { error, failure, isRejected } = judge(thrown, this.#machine.clock.wallMs());
     if (lock.isLost || lock.outcome !== undefined) return this.#host.reportFailure(error, job, 'failed');
-    const backoffMs = lock.isLease && failure.delayMs < 0 ? this.#host.rules.ownBackoffMs?.(lock.attempt) : undefined;
-    lock.failure = backoffMs === undefined ? failure : { ...failure, delayMs: backoffMs };
+    const { attempts, maxBackoffMs } = this.#options;
+    const backoffMs = ownDelayMs(own, lock.attempt, maxBackoffMs) ?? this.#host.rules.ownBackoffMs?.(lock.attempt);
+    const delayMs = lock.isLease && failure.delayMs < 0 ? (backoffMs ?? failure.delayMs) : failure.delayMs;
+    lock.failure = { ...failure, delayMs, hasAttemptsLeft: lock.attempt < (own.attempts ?? 0) };
     const isAttempt = lock.failure.isAttempt || !lock.isLease;
-    // A group's limit cannot be below two attempts, so with one the worker rejects the job itself.
-    lock.outcome = isRejected || (isAttempt && this.#options.attempts === 1) ? 'reject' : 'release';
+    // The group knows neither a job's own limit nor one below two attempts, so the worker rejects such a job itself.
+    const isExhausted = own.attempts === undefined ? attempts === 1 : lock.attempt >= own.attempts;
+    lock.outcome = isRejected || (isAttempt && isExhausted) ? 'reject' : 'release';
     if (lock.outcome === 'reject' || (isAttempt && job.isLastAttempt)) this.#host.reportFailure(error, job, 'given-up');
     else this.#host.reportFailure(error, job, isAttempt ? 'failed' : 'postponed');
     if (lock.failure.delayMs >= 0 && !lock.isLease)
@@ -180,55 +185,23 @@ function timeoutError(timeoutMs: number): Error {
   return Object.assign(new Error(`The job did not finish within timeoutMs=${timeoutMs}`), { name: 'TimeoutError' });
 }
 
-function originOf(headers: LogRecord['headers']): Pick<Job, 'id' | 'schedule'> {
-  const text = (name: string): string | undefined => {
-    const value = headers.findLast(({ key }) => key === name)?.value;
-    return value ? Buffer.from(value).toString() : undefined;
-  };
-  const date = (name: string): Date | undefined =>
-    text(name) === undefined ? undefined : new Date(Number(text(name)));
-  const [id, schedule] = [text(JOB_HEADER.id), text(JOB_HEADER.schedule)];
-  return {
-    ...(id !== undefined && { id }),
-    ...(schedule !== undefined && {
-      schedule: {
-        id: schedule,
-        tickAt: new Date(Number(text(JOB_HEADER.tick))),
-        previousTickAt: date(JOB_HEADER.previousTick),
-      },
-    }),
-  };
-}
-
-/** The bytes are copied, because a handler may change them and the next attempt may use the same decoded batch. */
-function jobOf(
-  { topic, attempts }: WorkerOptions,
-  { partition, offset, attempt, isLastAttempt, controller }: Lock,
-  { timestamp, key, value, headers }: LogRecord,
-): Job {
-  const named = Array.from(
-    Map.groupBy(headers, (header) => header.key),
-    ([name, same]) => {
-      const values = same.map((header) => Buffer.from(header.value ?? []));
-      return [name, values.length === 1 ? values[0] : values];
-    },
-  );
-  const runAtMs = runAtIn(headers);
-  return {
+function jobOf({ topic, attempts }: WorkerOptions, lock: Lock, record: LogRecord, own: OwnRetries): Job {
+  const { partition, offset, attempt, controller } = lock;
+  const { timestamp, headers } = record;
+  // Only with a lease can a job get more attempts than its group has.
+  const isGroupsLast = lock.isLastAttempt && (own.attempts === undefined || !lock.isLease);
+  const job = {
     topic,
     partition,
     offset,
     timestamp,
-    runAt: runAtMs === undefined || Number.isNaN(runAtMs) ? undefined : new Date(runAtMs),
     attempt,
-    isLastAttempt: isLastAttempt || attempts === 1,
-    key: key && Buffer.from(key),
-    value: value && Buffer.from(value),
-    headers: Object.fromEntries(named),
+    isLastAttempt: isGroupsLast || (own.attempts === undefined ? attempts === 1 : attempt >= own.attempts),
     ...(headers.length > 0 && originOf(headers)),
     // Node creates a signal on first use, which costs more than the rest of a job.
     get signal() {
       return controller.signal;
     },
   };
+  return withRecordFields(job, record);
 }

@@ -4,6 +4,7 @@ import { QueueWriter } from './adding/queue-writer.ts';
 import { type ClientMachine, clientsFor } from './clients.ts';
 import { countJobs } from './groups/count-jobs.ts';
 import { pauseGroup, resumeGroup } from './groups/pause-group.ts';
+import { idMethods } from './id-methods.ts';
 import type { OpenQueue, QueueOptions } from './queue.d.cts';
 import { QueueCalls } from './queue-calls.ts';
 import { scheduleMethods } from './schedule-methods.ts';
@@ -23,6 +24,7 @@ export async function openQueueOn(machine: ClientMachine, options: QueueOptions)
     pause: calls.method(pauseGroup),
     resume: calls.method(resumeGroup),
     close,
+    ...idMethods(calls, writer.turns, options.topic),
     ...scheduleMethods(calls, options.topic),
   };
   return { ...methods, [Symbol.asyncDispose]: close } as OpenQueue;

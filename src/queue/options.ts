@@ -31,7 +31,7 @@ const CLIENT_RULES: Readonly<Record<keyof ClientOptions, Rule>> = {
   ],
 };
 
-const WORKER_RULES: Readonly<Record<keyof WorkerOptions, Rule>> = {
+export const WORKER_RULES: Readonly<Record<keyof WorkerOptions, Rule>> = {
   ...CLIENT_RULES,
   group: TEXT,
   concurrency: integer(1, 100_000),
@@ -54,6 +54,7 @@ const WORKER_RULES: Readonly<Record<keyof WorkerOptions, Rule>> = {
 const QUEUE_RULES: Readonly<Record<keyof QueueOptions, Rule>> = {
   ...CLIENT_RULES,
   partitions: integer(1),
+  maxDelayMs: integer(1, Number.MAX_SAFE_INTEGER),
   timeoutMs: integer(1),
   maxBufferBytes: integer(1, Number.MAX_SAFE_INTEGER),
 };

@@ -270,5 +270,7 @@ function keptMs({ outcome, hasStarted, times }: Lock): number {
 }
 
 function isSame(some: Failure | undefined, other: Failure | undefined): boolean {
-  return some?.reason === other?.reason && some?.delayMs === other?.delayMs && some?.isAttempt === other?.isAttempt;
+  return (['reason', 'delayMs', 'isAttempt', 'hasAttemptsLeft'] as const).every(
+    (name) => some?.[name] === other?.[name],
+  );
 }

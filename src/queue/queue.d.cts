@@ -2,6 +2,9 @@
 /// <reference types="node" />
 import type { ConnectionOptions } from 'node:tls';
 
+/** Jobs of a higher priority start first, and each lower one keeps a small share. */
+export type Priority = 'high' | 'normal' | 'low';
+
 export interface Job {
   readonly topic: string;
   readonly partition: number;
@@ -11,6 +14,9 @@ export interface Job {
   readonly runAt: Date | undefined;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
+  /** The value, parsed as JSON on first use. If it is not JSON, reading this throws a {@link RejectJobError}. */
+  readonly data?: unknown;
+  readonly priority?: Priority;
   /** As in kafkajs, a repeated header has an array. A null value counts as empty. */
   readonly headers: Record<string, Buffer | Buffer[] | undefined>;
   /** The id that the job was added with. */
@@ -26,6 +32,12 @@ export interface Job {
    * then ignored, and another worker may get the job.
    */
   readonly signal: AbortSignal;
+}
+
+/** What the handler of `startWorker<Data>` gets. Nothing checks that the JSON has this type. */
+export interface TypedJob<Data> extends Job {
+  readonly data: Data;
+  readonly priority: Priority;
 }
 
 /** Returning accepts the job, throwing retries it, and throwing a {@link RejectJobError} gives it up. */
@@ -116,10 +128,16 @@ export interface JobTrace {
 
 /** Resolves when the worker has joined its group. From then on it outlasts any outage, until it is stopped. */
 export declare function startWorker(options: WorkerOptions, handler: Handler): Promise<Worker>;
+export declare function startWorker<Data>(
+  options: WorkerOptions,
+  handler: (job: TypedJob<Data>) => unknown,
+): Promise<Worker>;
 
 export interface QueueOptions extends ClientOptions {
   /** For a topic that `openQueue` creates. An existing topic keeps its partitions. Default: the cluster's `num.partitions`. */
   partitions?: number | undefined;
+  /** Raises the topic's `delayed.delivery.max.ms` to this, if it is lower. That config starts at 30 days. */
+  maxDelayMs?: number | undefined;
   /** If a partition stores nothing for this long, the jobs that wait for it fail. Default: 30 seconds. */
   timeoutMs?: number | undefined;
   /** `add` rejects while the waiting jobs take this much memory. One call counts as half at most. Default: 256 MiB. */
@@ -136,10 +154,23 @@ export interface NewJob {
   delayMs?: number | undefined;
   /** The job runs no earlier than this. It excludes `delayMs`. */
   runAt?: Date | undefined;
-  /** The job is not stored while one with the same id and the same key is unfinished. */
+  /** The job is not stored while one with the same id and key waits for an attempt. It follows one that is running. */
   id?: string | undefined;
   /** The id stays taken for this long after the job was stored, even if the job is finished. Default: 0. */
   idWindowMs?: number | undefined;
+  /** Cancels the unfinished job that has the id, and takes its place. */
+  replace?: boolean | undefined;
+  /** Default: `normal`. */
+  priority?: Priority | undefined;
+  /** Replaces the worker's `attempts` for this job. */
+  attempts?: number | undefined;
+  /** Replaces the worker's `backoffMs` for this job. */
+  backoffMs?: number | undefined;
+}
+
+export interface NewTypedJob<Data> extends Omit<NewJob, 'value'> {
+  /** It is stored as JSON, in the job's value. */
+  data: Data;
 }
 
 export interface StoredJob {
@@ -147,6 +178,8 @@ export interface StoredJob {
   readonly offset: number;
   /** Only a job with an id has this. If true, the job was not stored, and the offset is that of the job with its id. */
   readonly isDuplicate?: boolean | undefined;
+  /** An earlier job with this id is running, and this one waits for it. With `replace`, that one gets no retry. */
+  readonly followsRunningJob?: true | undefined;
 }
 
 /** With `unknown`, the job was sent but not confirmed. Adding it again may store it twice, unless its id is taken. */
@@ -160,10 +193,10 @@ export declare class AddJobError extends Error {
   readonly outcomes: readonly AddOutcome[];
 }
 
-export interface Queue extends AsyncDisposable {
+export interface Queue<Data = unknown> extends AsyncDisposable {
   /** Resolves when the jobs are stored, once each. Each partition has its jobs in the order of the calls. */
-  add(jobs: readonly NewJob[]): Promise<StoredJob[]>;
-  add(job: NewJob): Promise<StoredJob>;
+  add(jobs: readonly (NewJob | NewTypedJob<Data>)[]): Promise<StoredJob[]>;
+  add(job: NewJob | NewTypedJob<Data>): Promise<StoredJob>;
   /** Waits for the calls so far, and disconnects. It may be called twice, and never rejects. */
   close(): Promise<void>;
 }
@@ -179,7 +212,7 @@ export interface JobSchedule {
   readonly previousTickAt?: Date | undefined;
 }
 
-export interface NewSchedule {
+export interface NewSchedule<Data = unknown> {
   /** A schedule replaces the topic's earlier one with this id. It is also the key of its jobs. */
   id: string;
   /** The interval, of at least a second. The first tick is that long after the schedule is first set. */
@@ -190,7 +223,12 @@ export interface NewSchedule {
   timeZone?: string | undefined;
   /** The value of each job. Default: null. */
   value?: NewJob['value'] | undefined;
+  /** It is stored as JSON, instead of `value`. */
+  data?: Data | undefined;
   headers?: NewJob['headers'];
+  priority?: NewJob['priority'];
+  attempts?: NewJob['attempts'];
+  backoffMs?: NewJob['backoffMs'];
 }
 
 export interface Schedule {
@@ -200,6 +238,8 @@ export interface Schedule {
   readonly timeZone?: string | undefined;
   /** Undefined if `cron` matches no later time. */
   readonly nextAt: Date | undefined;
+  /** The tick of its last job. Undefined if it has added none. */
+  readonly lastAt?: Date | undefined;
   /** Its last job has not started. Until it has, ticks add no further job. */
   readonly isWaiting: boolean;
 }
@@ -223,15 +263,53 @@ export interface PauseOptions {
   allowUnknownGroup?: boolean | undefined;
 }
 
+export interface GetOptions {
+  /** The key that the job was added with. An id belongs to its key. */
+  key?: NewJob['key'];
+  /** If several groups read the topic, the one whose state counts. Default: the one that has got furthest. */
+  group?: string | undefined;
+}
+
+export interface FoundJob<Data = unknown>
+  extends Pick<TypedJob<Data>, 'partition' | 'offset' | 'runAt' | 'key' | 'value' | 'data' | 'priority' | 'headers'> {
+  readonly id: string;
+  /** A `finished` job was accepted or is dead. It is found only until its `idWindowMs` ends. */
+  readonly state: 'scheduled' | 'waiting' | 'running' | 'retrying' | 'finished';
+  /** The attempts that have begun. Undefined once the job is finished. */
+  readonly attempts: number | undefined;
+  /** When a scheduled or a retrying job is due. */
+  readonly nextAt: Date | undefined;
+}
+
+export interface CancelOptions {
+  /** The key that the job was added with. An id belongs to its key. */
+  key?: NewJob['key'];
+  /** Cancels only the job at this offset, and no newer one with its id. `add`, `get` and {@link CancelJobError} have it. */
+  offset?: number | undefined;
+}
+
+/** With `running`, the current attempt goes on, and no other follows. With `not-found`, no unfinished job has the id. */
+export type CancelOutcome = 'cancelled' | 'running' | 'not-found';
+
+/** It is unknown whether `cancel` has cancelled its job. */
+export declare class CancelJobError extends Error {
+  /** Repeat the call with this `offset` to learn the outcome, without hitting a newer job. */
+  readonly offset: number;
+}
+
 /** What `openQueue` returns. Code that only adds jobs can take a {@link Queue}, which is easier to stub. */
-export interface OpenQueue extends Queue {
+export interface OpenQueue<Data = unknown> extends Queue<Data> {
+  /** The job that has the id. Undefined if it was cancelled, has finished, or was never added. */
+  get(id: string, options?: GetOptions): Promise<FoundJob<Data> | undefined>;
+  /** Once this resolves, no group starts the job that had the id. */
+  cancel(id: string, options?: CancelOptions): Promise<CancelOutcome>;
   /** The jobs of the queue's topic in the workers' group. It rejects while a partition is offline. */
   counts(group: string): Promise<JobCounts>;
   /** No worker of the group gets another job, of any topic, until `resume`. The running ones go on, and `add` works. */
   pause(group: string, options?: PauseOptions): Promise<void>;
   resume(group: string): Promise<void>;
   /** The brokers add a job at each tick, until the schedule is removed. Setting the same one again changes nothing. */
-  setSchedule(schedule: NewSchedule): Promise<Schedule>;
+  setSchedule(schedule: NewSchedule<Data>): Promise<Schedule>;
   /** The topic's schedules, in the order of their ids. */
   schedules(): Promise<Schedule[]>;
   /** Resolves with false if there is no such schedule. The jobs that it has added stay. */
@@ -239,4 +317,4 @@ export interface OpenQueue extends Queue {
 }
 
 /** Creates the topic if it is missing. The queue keeps the process alive only while one of its calls is running. */
-export declare function openQueue(options: QueueOptions): Promise<OpenQueue>;
+export declare function openQueue<Data = unknown>(options: QueueOptions): Promise<OpenQueue<Data>>;

@@ -13,6 +13,7 @@ import type { ClientOptions, Handler, JobTrace, OpenQueue, QueueOptions, Worker,
 import { QueueWorker } from './queue-worker.ts';
 
 export { AddJobError } from './adding/add-call.ts';
+export { CancelJobError } from './id-methods.ts';
 export { RejectJobError, RetryJobError } from './job-errors.ts';
 
 const NAME = 'flotilla.queue.job';
@@ -40,9 +41,9 @@ export async function startWorker(options: WorkerOptions, handler: Handler, extr
   });
 }
 
-export async function openQueue(options: QueueOptions): Promise<OpenQueue> {
+export async function openQueue<Data>(options: QueueOptions): Promise<OpenQueue<Data>> {
   checkQueueOptions(options);
-  return openQueueOn(machineFor(options), { ...options });
+  return (await openQueueOn(machineFor(options), { ...options })) as OpenQueue<Data>;
 }
 
 /** No socket keeps the process alive, because a queue may share it with a worker. A worker's timers do. */

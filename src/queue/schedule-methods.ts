@@ -9,8 +9,8 @@ import {
 } from '../client/admin/schedules.ts';
 import { type ScheduleContent, sizeProblem } from '../kafka-protocol/schedule-size.ts';
 import { EVERY_MS } from '../kafka-protocol/schedules-api.ts';
+import { CONTENT_FIELDS, headersIn, isA, valueIn } from './adding/job-content.ts';
 import { isId } from './adding/job-id.ts';
-import { copyOf, headersOf, isA } from './adding/job-record.ts';
 import { needs } from './permissions.ts';
 import type { NewSchedule, OpenQueue, Schedule } from './queue.d.cts';
 import type { QueueCalls } from './queue-calls.ts';
@@ -21,8 +21,7 @@ const FIELDS: readonly string[] = [
   'everyMs',
   'cron',
   'timeZone',
-  'value',
-  'headers',
+  ...CONTENT_FIELDS,
 ] satisfies (keyof NewSchedule)[];
 const LENGTH_MAX = 256;
 
@@ -63,8 +62,8 @@ function definitionOf(schedule: NewSchedule): Definition & Omit<ScheduleContent,
     throw new TypeError("A schedule must be an object, such as { id: 'report', cron: '30 2 * * *' }");
   for (const name in schedule)
     if (!FIELDS.includes(name)) throw unknownName('field', name, `A schedule has ${FIELDS.join(', ')}`);
-  const { value = null, headers = {} } = schedule;
-  return { ...timingOf(schedule), value: copyOf(value, 'field value'), headers: headersOf(headers) };
+  const value = schedule.value === undefined && schedule.data === undefined ? null : valueIn(schedule);
+  return { ...timingOf(schedule), value, headers: headersIn(schedule) };
 }
 
 function timingOf({ everyMs, cron, timeZone }: NewSchedule): Pick<Definition, 'everyMs' | 'cron' | 'timeZone'> {
@@ -81,7 +80,13 @@ function timingOf({ everyMs, cron, timeZone }: NewSchedule): Pick<Definition, 'e
   return { everyMs: 0, cron, timeZone: timeZone ?? 'UTC' };
 }
 
-function scheduleOf({ id, everyMs, cron, timeZone, nextMs, isWaiting }: StoredSchedule): Schedule {
+function scheduleOf({ id, everyMs, cron, timeZone, nextMs, lastTickMs, isWaiting }: StoredSchedule): Schedule {
   const timing = everyMs > 0 ? { everyMs } : { cron, timeZone };
-  return { id, ...timing, nextAt: nextMs === -1 ? undefined : new Date(nextMs), isWaiting };
+  return {
+    id,
+    ...timing,
+    nextAt: nextMs === -1 ? undefined : new Date(nextMs),
+    ...(lastTickMs !== -1 && { lastAt: new Date(lastTickMs) }),
+    isWaiting,
+  };
 }

@@ -1,7 +1,7 @@
 /** What BullMQ calls these things, which is the likeliest reason for an unknown name. */
 const INSTEAD: ReadonlyMap<string, string> = new Map(
   Object.entries({
-    data: 'value',
+    backoff: 'backoffMs',
     deduplication: 'id and idWindowMs',
     delay: 'delayMs',
     every: 'everyMs',

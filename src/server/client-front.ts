@@ -172,6 +172,7 @@ export class ClientFront {
       log,
       responseMemory: this.responseMemory,
       recordRefusal: others.reduce((first, next) => () => first() ?? next(), refuseProduce),
+      refuseGrowth: parts.find((each) => each.refuseGrowth)?.refuseGrowth,
       space: () => disk.space(),
     };
     const ofModules = parts.flatMap((each) => each.handlers?.(handlerServices) ?? []);

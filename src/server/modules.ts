@@ -31,11 +31,13 @@ export function createModules(
   const remote = createRemoteStorage?.(core);
   const registry = schemaRegistryModule(core, createRegistry);
   const recordRefusal = (): string | undefined => remote?.ownership.refusal;
+  const transactions = transactionsModule(core, groups.coordinator);
+  const queues = queuesModule(core, groups.coordinator, recordRefusal);
   return [
     groups,
-    transactionsModule(core, groups.coordinator),
-    queuesModule(core, groups.coordinator, recordRefusal),
-    jobIdsModule(core),
+    transactions,
+    queues,
+    jobIdsModule(core, queues.shares),
     schedulesModule(core, recordRefusal),
     restoreModule(core, openStore, remote, groups.coordinator),
     registry,

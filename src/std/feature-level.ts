@@ -24,6 +24,12 @@ export const LEVEL = {
   stuckGroups: 18,
   /** Under heavy load, large batches stay in the WAL's segments, and partition files have holes in their place. */
   keptSegments: 18,
+  /** A job can be cancelled or replaced by its id, and a running one can get a successor. */
+  cancelledJobs: 18,
+  /** A partition notes where its log has jobs with a priority or a time. */
+  jobKinds: 18,
+  /** A schedule can add a job between two ticks. */
+  manualTicks: 18,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

@@ -18,7 +18,11 @@ class Scene {
     const { clientId, producerId, bytes, responseMs, gapMs, forMs } = { ...BUSY, ...load };
     const records = encodeRecordBatch([{ timestamp: 1, value: Buffer.alloc(bytes) }], { producerId });
     const topicData = [
-      { name: 'orders', topicId: '', partitionData: [{ index: 0, records, jobIds: new Uint8Array(0) }] },
+      {
+        name: 'orders',
+        topicId: '',
+        partitionData: [{ index: 0, records, jobIds: new Uint8Array(0), partitionCount: -1 }],
+      },
     ];
     const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData };
     const senders = Array.from({ length: clients }, (_, index) => ({

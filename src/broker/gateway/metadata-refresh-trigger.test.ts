@@ -9,7 +9,13 @@ const produceOf = (transactionalId: string | null): ProduceRequest => ({
   transactionalId,
   acks: -1,
   timeoutMs: 1,
-  topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 3, records: null, jobIds: new Uint8Array(0) }] }],
+  topicData: [
+    {
+      name: 'orders',
+      topicId: '',
+      partitionData: [{ index: 3, records: null, jobIds: new Uint8Array(0), partitionCount: -1 }],
+    },
+  ],
 });
 const openedAt = (openedMs: number) => ({ openedMs, apiVersionsVersion: undefined });
 

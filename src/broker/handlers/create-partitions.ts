@@ -9,7 +9,7 @@ import { holdBackFor, mutationPayer } from './mutation-payer.ts';
 
 const STRICT_QUOTA_FROM_VERSION = 3;
 
-export function createPartitionsHandler({ cluster, audit }: HandlerServices): AnyHandler {
+export function createPartitionsHandler({ cluster, audit, refuseGrowth }: HandlerServices): AnyHandler {
   return defineHandler({
     api: createPartitionsApi,
     access: [TOPIC.alter],
@@ -38,6 +38,15 @@ export function createPartitionsHandler({ cluster, audit }: HandlerServices): An
           });
         }
       }
+      const guarded = request.topics.filter(({ name }) => !refusals.has(name) && !request.isForced);
+      await Promise.all(
+        guarded.map(async ({ name, count }) => {
+          const topic = cluster.image.topics.get(name);
+          if (topic === undefined || count <= topic.partitions.length) return;
+          const refusal = await refuseGrowth?.(topic, count, validateOnly);
+          if (refusal !== undefined) refusals.set(name, refusal);
+        }),
+      );
       const accepted = request.topics
         .filter(({ name }) => !refusals.has(name))
         .map(({ name, count, assignments }) => ({

@@ -5,6 +5,8 @@ import type { Clock, Timers } from '../../std/environment.ts';
 import { Histogram } from '../../std/histogram.ts';
 import type { Log } from '../../std/log.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import type { Outcome } from '../cluster/controller/change-outcomes.ts';
+import type { TopicImage } from '../cluster/metadata/metadata-image.ts';
 import type { PreferredLeaders } from '../cluster/placement/preferred-leaders.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
@@ -40,6 +42,10 @@ export interface HandlerServices {
   readonly responseMemory: MemoryBudget;
   /** Why the whole cluster is rejecting writes; undefined if it accepts them. */
   recordRefusal(): string | undefined;
+  /** Why the topic must not grow to `count` partitions, if it must not. */
+  readonly refuseGrowth?:
+    | ((topic: TopicImage, count: number, isDryRun: boolean) => Promise<Outcome | undefined>)
+    | undefined;
   /** Space on the data directory's file system. */
   space(): Promise<{ freeBytes: number; totalBytes: number }>;
 }

@@ -108,7 +108,7 @@ function produce(
     const partitionResponses: PartitionResponse[] = new Array(partitionData.length);
     responses.push({ name, partitionResponses });
     for (let position = 0; position < partitionData.length; position++) {
-      const { index, records, jobIds } = partitionData[position]!;
+      const { index, records, jobIds, partitionCount } = partitionData[position]!;
       const hasIds = jobIds.length > 0;
       unanswered++;
       const stream =
@@ -139,6 +139,8 @@ function produce(
           ),
         );
       else if (records === null) done(failedProduce(ErrorCode.INVALID_RECORD, 'Records are missing'));
+      else if (partitionCount !== -1 && partitionCount !== topic!.partitions.length)
+        done(failedProduce(ErrorCode.NOT_ENOUGH_REPLICAS, 'The job ids were placed by another number of partitions'));
       else if (access === undefined) route!.add(topic!, placement!, records, done);
       else access.log.produce(records, hasIds ? { ...options, jobIds } : options, done);
     }
@@ -192,6 +194,7 @@ function toResponse(
   const recordErrors = badRecords.map(({ index, message }) => ({ batchIndex: index, batchIndexErrorMessage: message }));
   const response = { index, errorCode, baseOffset, logAppendTimeMs, logStartOffset, recordErrors, errorMessage };
   if (result.takenIds !== undefined) return { ...response, takenIds: result.takenIds };
+  if (result.successors?.length) return { ...response, successors: result.successors };
   const isMoved = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.FENCED_LEADER_EPOCH;
   if (!isMoved || apiVersion < HINTED_FROM_VERSION) return response;
   const currentLeader = otherLeaderHint(services.cluster, topic, index);

@@ -42,7 +42,11 @@ test.each([
   ['a client that truncates its batch', false, batch().subarray(0, 60), 7],
 ])("a Produce of %s gets kafkajs's rules: %s", (_, expected, records, version) => {
   const topicData = [
-    { name: 'orders', topicId: '', partitionData: [{ index: 0, records, jobIds: new Uint8Array(0) }] },
+    {
+      name: 'orders',
+      topicId: '',
+      partitionData: [{ index: 0, records, jobIds: new Uint8Array(0), partitionCount: -1 }],
+    },
   ];
   const request = { transactionalId: null, acks: -1, timeoutMs: 10_000, topicData };
   expect(isKafkajsProduce(request, sender(version))).toBe(expected);

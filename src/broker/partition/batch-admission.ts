@@ -5,6 +5,7 @@
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BadRecord, Inspection, InspectionLimits } from '../../kafka-protocol/inspect-batch.ts';
+import { KIND } from '../../kafka-protocol/job-kinds.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { RecordBatch, stampedHeader } from '../../kafka-protocol/record-batch.ts';
 import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../kafka-protocol/records.ts';
@@ -49,7 +50,9 @@ export interface BatchAdmissionOptions {
   readonly nextTimeMs: () => number | undefined;
   /** Calls {@link BatchAdmission.leadershipBegan} if this broker leads in a new term. */
   readonly noteLeadership: () => void;
-  readonly idTermsFor: (count: number) => IdTerms | undefined;
+  readonly idTermsFor: (count: number) => IdTerms | string;
+  /** Whether the partition notes a batch with these kinds of jobs. */
+  readonly notesKinds: (kinds: number) => boolean;
 }
 
 export class BatchAdmission {
@@ -179,6 +182,8 @@ export class BatchAdmission {
     const ids = options.jobIds && admitIds(options.jobIds, batch, this.#options.idTermsFor);
     if (ids !== undefined && 'errorCode' in ids) return refuse(ids.errorCode, ids.message);
     const { maxTimestamp } = inspection;
+    // A transaction's records may be aborted, so they must be read.
+    const kinds = (inspection.kinds ?? KIND.unknown) | (batch.isTransactional ? KIND.unknown : 0);
     const isLogAppendTime = limits.logAppendTime;
     const queued: QueuedBatch = {
       bytes: (appendTimeMs) => resolvedBytes(batch, isLogAppendTime ? appendTimeMs : maxTimestamp, isLogAppendTime),
@@ -186,6 +191,7 @@ export class BatchAdmission {
       recordCount: batch.recordCount,
       sequence,
       ids,
+      kinds: this.#options.notesKinds(kinds) ? kinds : undefined,
       // Without acks=all, the response waits for the commit or the loss of leadership.
       timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
       requiredFlushes,

@@ -17,6 +17,7 @@ export interface BatchesInPieces {
   readonly isResuming: boolean;
   readonly numbers?: readonly number[] | undefined;
   readonly contents?: readonly (BatchContent | undefined)[] | undefined;
+  readonly kinds?: number | undefined;
 }
 
 export interface BatchesCommand {
@@ -32,4 +33,6 @@ export interface BatchesCommand {
   readonly contents?: readonly (BatchContent | undefined)[] | undefined;
   /** Only a command with one batch can have them. */
   readonly ids?: BatchIds | undefined;
+  /** The kinds of jobs in all of the batches, if the partition is to note them. */
+  readonly kinds?: number | undefined;
 }

@@ -28,7 +28,7 @@
  *     67 to 69         18     see shares/share-command.ts
  *     75 and 76        18     see shares/letter-command.ts
  *     80 to 84         17     see jobs/job-command.ts
- *     85               18     see jobs/job-command.ts
+ *     85 to 90         18     see jobs/job-command.ts
  *
  * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1
  * if unknown. It drives producer expiry, and is never less than a time that the leader has applied. Topic settings
@@ -39,7 +39,7 @@ import { assert, violated } from '../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from './batches-command.ts';
 import { COMMAND_VERSION, COMMON_BYTES, commandHeader } from './command-header.ts';
 import type { CompactionRules } from './compaction/compaction-state.ts';
-import { decodeJobCommand, type JobCommand } from './jobs/job-command.ts';
+import { decodeJobCommand, type JobCommand, splitKinds } from './jobs/job-command.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from './log/stored-batch.ts';
 import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './producers/digested-batches.ts';
 import { decodeLetterCommand, type LetterCommand } from './shares/letter-command.ts';
@@ -200,6 +200,11 @@ export function encodeExtensionHeader(timeMs: number): Uint8Array {
 export function decodeBatchesInPieces(pieces: readonly Uint8Array[]): BatchesInPieces | undefined {
   const header = pieces[0];
   if (header === undefined || header[0] !== COMMAND_VERSION) return undefined;
+  const noted = splitKinds(header);
+  if (noted !== undefined) {
+    const command = decodeBatchesInPieces(pieces.with(0, noted.rest));
+    return command && { ...command, kinds: noted.kinds };
+  }
   if (header[1] === DIGESTED_BATCHES_KIND && header.length === digestedHeaderBytes(pieces.length - 1)) {
     return { kind: 'batchesInPieces', ...decodeDigestedHeader(header), batches: pieces.slice(1), isResuming: false };
   }
@@ -215,6 +220,12 @@ export function decodeBatchesInPieces(pieces: readonly Uint8Array[]): BatchesInP
 export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
   assert(payload.length >= COMMON_BYTES, 'A partition command is shorter than its header');
   if (payload[0] !== COMMAND_VERSION) violated(`A partition command has unknown version ${payload[0]}`);
+  const noted = splitKinds(payload);
+  if (noted !== undefined) {
+    const command = decodePartitionCommand(noted.rest);
+    assert(command.kind === 'batches', 'Kinds of jobs precede a command without batches');
+    return { ...command, kinds: noted.kinds };
+  }
   const kind = payload[1];
   const timeMs = readInt64(payload, 2);
   switch (kind) {

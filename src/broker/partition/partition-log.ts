@@ -31,6 +31,8 @@ export interface ProduceResult {
   readonly badRecords?: readonly BadRecord[] | undefined;
   /** Set with DUPLICATE_RESOURCE. */
   readonly takenIds?: readonly TakenId[] | undefined;
+  /** The offsets of the batch's jobs that wait for a running job with their id. */
+  readonly successors?: readonly number[] | undefined;
 }
 
 export interface ProduceOptions {

@@ -337,7 +337,10 @@ export class PartitionStateMachine implements StateMachine {
     const sizeBytes = pieces === undefined ? entry.payload.length : bytesOf(pieces);
     this.#bytesSinceCheckpoint += sizeBytes;
     this.#timeMs = Math.max(this.#timeMs, command.timeMs);
+    const from = this.log.endOffset;
     const result = this.#applyCommand(command, entry.term, this.#placeOfBatches(entry, sizeBytes, command));
+    if ('kinds' in command && command.kinds !== undefined)
+      this.#jobs.notes.add({ from, to: this.log.endOffset, kinds: command.kinds });
     this.incoming.didApply();
     this.onApplied();
     return result;
@@ -623,15 +626,16 @@ export class PartitionStateMachine implements StateMachine {
       case 'endTransactions':
         return this.#applyEnds(command, term);
       case 'share':
-        return this.#shares.apply(command.change, this.#index, this.log);
+        return this.#shares.apply(command.change, this.#index, this.log, this.#jobs.cancelled.offsets);
       case 'letters':
         return applyLetterChange(command.change, this.#shares.groups.get(command.change.groupId), (batch) =>
           this.log.append(batch, 0, batch.length, term, this.#timeMs),
         );
       case 'job':
-        return this.#jobs.apply(command.change, this.#index, (batch) =>
-          this.log.append(batch, 0, batch.length, term, this.#timeMs),
-        );
+        return this.#jobs.apply(command.change, this.#index, (batch) => ({
+          from: this.log.append(batch, 0, batch.length, term, this.#timeMs),
+          to: this.log.endOffset,
+        }));
       case 'compact':
         this.#compaction = withCompaction(this.#compaction, {
           ...command,
@@ -728,7 +732,7 @@ export class PartitionStateMachine implements StateMachine {
       return { ...rejected(ErrorCode.DUPLICATE_RESOURCE), takenIds: verdict.taken };
     }
     if (verdict.kind === 'full') return rejected(ErrorCode.POLICY_VIOLATION);
-    this.#jobs.ids.didAppend(claims, this.log.endOffset, ids.nowMs);
+    this.#jobs.ids.didAppend(claims, this.log.endOffset, ids);
     return undefined;
   }
 
@@ -749,6 +753,7 @@ export class PartitionStateMachine implements StateMachine {
       this.#tier = this.#tier.moveLogStart(to, this.#index);
       this.#transactions.aborted.forgetBelow(to);
       this.#shares.moveLogStart(to, this.timeMs);
+      this.#jobs.moveLogStart(to);
     }
     return ErrorCode.NONE;
   }

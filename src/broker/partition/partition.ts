@@ -4,6 +4,7 @@
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { MARKED } from '../../kafka-protocol/job-kinds.ts';
 import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { type GroupId, type Offset, offset, type Term } from '../../std/brands.ts';
 import { LEVEL } from '../../std/feature-level.ts';
@@ -17,6 +18,7 @@ import type { IdBudget } from './jobs/admit-ids.ts';
 import { encodeJobCommand, type JobChange } from './jobs/job-command.ts';
 import type { PartitionJobs } from './jobs/partition-jobs.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
+import { storedRecordCount } from './log/stored-batch.ts';
 import { encodeExported, encodeExtensionHeader, encodeMoveLogStart } from './partition-command.ts';
 import type {
   Isolation,
@@ -235,7 +237,8 @@ export class Partition implements PartitionLog {
       validatesCompressed: options.validatesCompressed,
       nextTimeMs: () => this.#nextTimeMs(),
       noteLeadership: () => this.#noteLeadership(),
-      idTermsFor: (count) => this.#idBudget?.termsFor(this, count),
+      idTermsFor: (count) => this.#idBudget?.termsFor(this, count) ?? 'This broker takes no job ids',
+      notesKinds: (kinds) => ((kinds & MARKED) !== 0 || this.isQueue) && this.#featureLevel() >= LEVEL.jobKinds,
     });
     this.#stateMachine.onApplied = () => this.notify();
     this.#stateMachine.log.keepsTail = this.isLeader;
@@ -324,6 +327,12 @@ export class Partition implements PartitionLog {
     return delays?.mode === 'auto' && this.#featureLevel() < LEVEL.keptJobs ? undefined : delays;
   }
 
+  /** Whether it has share groups, or configs that say that it will. */
+  get isQueue(): boolean {
+    const { delays, unfinishedRetentionMs = 0 } = this.#settings();
+    return delays?.mode === 'true' || unfinishedRetentionMs > 0 || this.shares.size > 0;
+  }
+
   get unfitCopyBytes(): number | undefined {
     return this.#stateMachine.incoming.unfitBytes;
   }
@@ -341,7 +350,9 @@ export class Partition implements PartitionLog {
     if (options.jobIds === undefined) return this.#admission.produce(records, options, done);
     this.#admission.produce(records, options, (result) => {
       if (result.errorCode === ErrorCode.POLICY_VIOLATION) this.#idBudget?.didReject(this);
-      done(result);
+      if (result.errorCode !== ErrorCode.NONE) return done(result);
+      const stored = { from: result.baseOffset, to: result.baseOffset + storedRecordCount(records, 0) };
+      done({ ...result, successors: this.jobs.progress.successorsIn(stored) });
     });
   }
 

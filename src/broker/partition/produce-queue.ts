@@ -11,13 +11,14 @@
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { KIND } from '../../kafka-protocol/job-kinds.ts';
 import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { COMMAND_OVERHEAD_BYTES_MAX } from '../../std/size-limits.ts';
 import type { BatchIds } from './batches-command.ts';
-import { encodeIdsHeader } from './jobs/job-command.ts';
+import { encodeIdsHeader, withKinds } from './jobs/job-command.ts';
 import type { CatchUpPace } from './log/catch-up-pace.ts';
 import { checksumWithBatch } from './log/stored-batch.ts';
 import { encodeBatchesHeader } from './partition-command.ts';
@@ -52,6 +53,8 @@ export interface QueuedBatch {
   readonly transaction?: TransactionGrant | undefined;
   /** A batch with job ids gets its own entry. */
   readonly ids?: BatchIds | undefined;
+  /** Its kinds of jobs, if the partition is to note them. */
+  readonly kinds?: number | undefined;
   /** Undefined means no timeout. */
   readonly timeoutMs: number | undefined;
   /** How many voters must flush before the response, or 0 for a majority. */
@@ -286,6 +289,11 @@ export class ProduceQueue {
       sizeBytes += batch.sizeBytes;
     }
     payload[0] = ids ? encodeIdsHeader(timeMs, ids, isResuming) : headerOf(batches, timeMs, isResuming);
+    if (batches.some(({ batch }) => batch.kinds !== undefined))
+      payload[0] = withKinds(
+        payload[0],
+        batches.reduce((kinds, { batch }) => kinds | (batch.kinds ?? KIND.unknown), 0),
+      );
     // Each batch's checksum was verified on arrival.
     let payloadChecksum = crc32c(payload[0]);
     for (let at = 1; at < payload.length; at++) payloadChecksum = checksumWithBatch(payload[at]!, payloadChecksum);

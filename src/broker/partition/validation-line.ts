@@ -155,12 +155,11 @@ export class ValidationLine implements JobSource {
       const failure = refused(ErrorCode.NOT_ENOUGH_REPLICAS, "The broker's recompression thread failed");
       this.#refuseFrom(this.#waiting.indexOf(waiting), failure);
     } else if (result.kind === 'recompressed') {
-      waiting.outcome = { kind: 'accepted', batch: RecordBatch.at(result.bytes)!, maxTimestamp: result.maxTimestamp };
+      waiting.outcome = { ...result, kind: 'accepted', batch: RecordBatch.at(result.bytes)! };
       waiting.heldBytes = result.bytes.length;
       this.#hold(waiting.heldBytes);
     } else if (result.kind === 'valid') {
-      const batch = RecordBatch.at(waiting.batch.records)!;
-      waiting.outcome = { kind: 'accepted', batch, maxTimestamp: result.maxTimestamp };
+      waiting.outcome = { ...result, kind: 'accepted', batch: RecordBatch.at(waiting.batch.records)! };
     } else waiting.outcome = result;
   }
 

@@ -47,8 +47,9 @@ export function addTopicCommands(program: Command): void {
     .argument('<TOPIC>')
     .addArgument(new Argument('[KEY=VALUE...]').argParser(collectConfig).default([], 'none'))
     .option('-p, --partitions <N>', 'new total number of partitions', wholeNumber(1))
-    .action((name: string, configs: ConfigChange[], options: ConnectionOptions & { partitions?: number }) =>
-      withClient(options, (client) => alter(client, name, configs, options.partitions)),
+    .option('--force', 'add partitions even if that moves job ids, or the keys of an ordered queue', false)
+    .action((name: string, configs: ConfigChange[], options: ConnectionOptions & AlterOptions) =>
+      withClient(options, (client) => alter(client, name, configs, options)),
     );
   addTrimCommand(topics);
   addConfirmRetentionCommand(topics);
@@ -87,11 +88,16 @@ async function create(client: KafkaClient, name: string, options: ConnectionOpti
   }
 }
 
+interface AlterOptions {
+  readonly partitions?: number;
+  readonly force: boolean;
+}
+
 async function alter(
   client: KafkaClient,
   name: string,
   configs: readonly ConfigChange[],
-  partitions?: number,
+  { partitions, force: isForced }: AlterOptions,
 ): Promise<void> {
   if (configs.length === 0 && partitions === undefined) {
     throw new Error('There is nothing to change: specify KEY=VALUE or --partitions N');
@@ -100,10 +106,14 @@ async function alter(
   if (configs.some(({ value }) => value === null)) expectKnownConfigs(await describeConfigs(client, topic), configs);
   const isTwoSteps = configs.length > 0 && partitions !== undefined;
   if (isTwoSteps)
-    await setPartitionCount(client, name, partitions, { validateOnly: true }).catch(failWith('Nothing was changed'));
+    await setPartitionCount(client, name, partitions, { validateOnly: true, isForced }).catch(
+      failWith('Nothing was changed'),
+    );
   if (configs.length > 0) await alterConfigs(client, topic, configs);
   warnOfCodec(configs);
   if (partitions !== undefined)
-    await setPartitionCount(client, name, partitions).catch(failWith(isTwoSteps ? 'The configs were changed' : ''));
+    await setPartitionCount(client, name, partitions, { isForced }).catch(
+      failWith(isTwoSteps ? 'The configs were changed' : ''),
+    );
   print(`Changed ${name}`);
 }

@@ -1,4 +1,4 @@
-/** Sets, lists and removes the repeating jobs of a topic. */
+/** Sets, lists, runs and removes the repeating jobs of a topic. */
 import type { DecodedResponseOf, EncodableRequestOf } from '../../kafka-protocol/api.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { SCHEDULE_ACTION, schedulesApi } from '../../kafka-protocol/schedules-api.ts';
@@ -38,6 +38,15 @@ export async function removeSchedule(client: KafkaClient, topic: string, id: str
   if (response.errorCode === ErrorCode.RESOURCE_NOT_FOUND) return false;
   expectNone(`Schedules of topic ${topic}`, response.errorCode, response.errorMessage);
   return true;
+}
+
+/** Adds the schedule's job now, unless its last one still waits. Undefined if there is no such schedule. */
+export async function runSchedule(client: KafkaClient, topic: string, id: string): Promise<StoredSchedule | undefined> {
+  const known = (await listSchedules(client, topic)).find((each) => each.id === id);
+  if (known === undefined) return undefined;
+  const { lastOffset } = known;
+  const response = await ask(client, { topic, action: SCHEDULE_ACTION.run, id, definition: NO_DEFINITION, lastOffset });
+  return response.errorCode === ErrorCode.RESOURCE_NOT_FOUND ? undefined : schedulesIn(response, topic)[0];
 }
 
 async function ask(client: KafkaClient, body: Request): Promise<Response> {

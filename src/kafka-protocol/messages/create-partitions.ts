@@ -20,6 +20,8 @@ export const createPartitionsApi = defineApi({
     }),
     timeoutMs: int32('0+'),
     validateOnly: bool('0+'),
+    /** Flotilla's own. The topics grow even if that moves job ids, or the keys of an ordered group. */
+    isForced: bool('2+', { tag: 10_000, default: false }),
   },
   response: {
     throttleTimeMs: int32('0+'),

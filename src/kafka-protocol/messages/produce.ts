@@ -24,6 +24,8 @@ export const produceApi = defineApi({
         records: records('0+', { nullable: '0+' }),
         /** See id-claims.ts. */
         jobIds: bytes('9+', { tag: 10_000 }),
+        /** The topic's number of partitions, by which the client has placed those ids. */
+        partitionCount: int32('9+', { tag: 10_001, default: -1 }),
       }),
     }),
   },
@@ -56,6 +58,8 @@ export const produceApi = defineApi({
         ),
         /** With DUPLICATE_RESOURCE. Nothing is stored, and the producer must go on in its next epoch. */
         takenIds: array('9+', { index: int32('9+'), offset: int64('9+') }, { tag: 10_000 }),
+        /** The offsets of the stored jobs that wait for a running job with their id. */
+        successors: array('9+', 'int64', { tag: 10_001 }),
       }),
     }),
     throttleTimeMs: int32('1+', { default: 0, ignorable: true }),

@@ -30,7 +30,13 @@ const topics = array('0+', {
       /** The details of a release or a rejection. */
       failure: struct(
         '0+',
-        { reason: string('0+'), delayMs: int32('0+', { default: -1 }), isAttempt: bool('0+', { default: true }) },
+        {
+          reason: string('0+'),
+          delayMs: int32('0+', { default: -1 }),
+          isAttempt: bool('0+', { default: true }),
+          /** The job has attempts of its own, which replace the group's limit. */
+          hasAttemptsLeft: bool('0+', { tag: 0, default: false }),
+        },
         OWN,
       ),
     }),
@@ -130,4 +136,4 @@ export type ShareFetchResponse = ResponseOf<typeof shareFetchApi>;
 export type ShareAcknowledgeRequest = RequestOf<typeof shareAcknowledgeApi>;
 export type AcknowledgementBatch =
   ShareAcknowledgeRequest['topics'][number]['partitions'][number]['acknowledgementBatches'][number];
-export type Failure = AcknowledgementBatch['failure'];
+export type Failure = Omit<AcknowledgementBatch['failure'], 'hasAttemptsLeft'> & { readonly hasAttemptsLeft?: boolean };

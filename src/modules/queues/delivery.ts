@@ -76,6 +76,11 @@ export class Delivery {
     if (!this.has(batch)) this.#batches.set({ from: batch.baseOffset, to: batch.lastOffset + 1 }, { batch, source });
   }
 
+  /** The member gets their records all the same, and passes over them. */
+  withdraw(spans: readonly OffsetRange[]): void {
+    for (const span of spans) this.#ranges.take(span);
+  }
+
   records(): Uint8Array[] {
     let unpackedBytes = 0;
     return this.#batches.all.map(({ value: { batch, source } }) => {

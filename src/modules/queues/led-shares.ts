@@ -29,6 +29,7 @@ import type { ShareOffsetsRequest, ShareResult, ShareTarget } from '../groups/sh
 import { SHARE_CALL_TIMEOUT_MS } from '../groups/share/share-calls.ts';
 import { WindowBudget } from './batch-source.ts';
 import { waitingMs } from './health/job-ages.ts';
+import { dueMsIn } from './jobs/job-status.ts';
 import { LedPermits } from './limits/led-permits.ts';
 import { RECORD_LOCKS, SHARE_GROUPS, WAITING_RECORDS } from './queue-limits.ts';
 import { SharePartition } from './share-partition.ts';
@@ -70,7 +71,7 @@ export class LedShares {
   readonly #groupMeter: LimitMeter;
   readonly #options: LedSharesOptions;
   readonly #running = new Map<ShareState, Running>();
-  /** Those with delays or order by key, which divide the lookahead among them. */
+  /** Those with a scheduler, which divide the lookahead among them. */
   readonly #schedulers = new Set<Running>();
   readonly #starting = new Set<string>();
   /** The groups that start again once their earlier proposals have ended. */
@@ -123,6 +124,12 @@ export class LedShares {
 
   configsOf(groupId: string): ShareConfigs {
     return this.#resolveConfigs(this.#options.cluster.image.groupConfigs.get(groupId));
+  }
+
+  /** When a job that no group has reached is due. Undefined if it is due already. */
+  dueMsIfAhead(log: Partition, offset: number, runAtMs: number | undefined): number | undefined {
+    const dueMsOf = this.#options.dueTimes(log.topicId, log.partition);
+    return dueMsIn({ ...this.#options, log, dueMsOf }, offset, runAtMs);
   }
 
   /** Lets the end of a pause and new limits take effect, in the groups whose configs differ from the `earlier` ones. */

@@ -14,6 +14,8 @@ export interface ReadyQueue {
     take(span: OffsetRange): unknown;
   };
   readonly source: BatchSource;
+  /** The most that one fetch takes. Such a queue comes again later, without a limit. */
+  readonly countMax?: number;
   /** False if the batch's records must wait after all. */
   mayTake?(batch: RecordBatch): boolean;
 }
@@ -42,7 +44,7 @@ export interface NewJobs {
 export function needsScheduler({ log, state, configs }: ShareHost): boolean {
   const mode = log.delays?.mode;
   const hasDelays = mode === 'true' || (mode === 'auto' && state.traits.hasDelays) || state.blocks.size > 0;
-  return hasDelays || configs()['share.key.ordering.enable'];
+  return hasDelays || log.jobs.notes.markedTo > state.startOffset || configs()['share.key.ordering.enable'];
 }
 
 export function isolationOf({ configs }: ShareHost): Isolation {

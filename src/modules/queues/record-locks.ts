@@ -4,7 +4,7 @@
  *
  * A lock that holds a key never ends before the time that its member was promised, unless the member gives it up.
  */
-import type { ShareConfigs } from '../../broker/config/share-configs.ts';
+import { DELIVERIES_MAX, type ShareConfigs } from '../../broker/config/share-configs.ts';
 import { OffsetRanges, sizeOf, type ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
 import { NO_DETAILS, type Settlement } from '../../broker/partition/shares/settlement.ts';
 import type { LastAttempt } from '../../broker/partition/shares/share-state.ts';
@@ -82,6 +82,10 @@ export class RecordLocks {
   get leftMs(): number {
     const nextMs = this.all.reduce((least, { value }) => Math.min(least, endOf(value)), Number.POSITIVE_INFINITY);
     return nextMs - this.#host.clock.monotonicMs();
+  }
+
+  at(offset: number): Lock | undefined {
+    return this.#locks.at(offset);
   }
 
   overlaps(span: OffsetRange): boolean {
@@ -190,7 +194,8 @@ export class RecordLocks {
       return { from, to, outcome: type === 'accept' ? 'accepted' : 'skipped', deliveries, details: NO_DETAILS };
     const delayMs = Math.max(-1, failure.delayMs);
     if (type === 'release' && !failure.isAttempt && lock.kind !== 'plain') return returned(range, Math.max(0, delayMs));
-    const outcome = type === 'reject' ? 'rejected' : this.#afterFailure(deliveries);
+    const hasAttemptsLeft = failure.hasAttemptsLeft && deliveries < DELIVERIES_MAX;
+    const outcome = type === 'reject' ? 'rejected' : hasAttemptsLeft ? 'released' : this.#afterFailure(deliveries);
     return {
       from,
       to,

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
+import { noJobs } from '../../../test/support/no-jobs.ts';
 import { PartitionShares } from '../../broker/partition/shares/partition-shares.ts';
 import type { ShareChange } from '../../broker/partition/shares/share-command.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -44,6 +45,8 @@ class Queue {
   readonly log = {
     logStartOffset: 0,
     retention: {},
+    jobs: noJobs(),
+    sizeBytes: 0,
     highWatermark: 0,
     group: { readBarrier: (done: (isLeader: boolean) => void) => done(true) },
     prepareRead: () => false,

@@ -40,6 +40,7 @@ import { inheritedFrom, Scheduler } from './scheduler/scheduler.ts';
 import type { ShareHost } from './share-host.ts';
 import { ShareProposer } from './share-proposer.ts';
 import { SWEEP_MS, SweepTimer } from './sweep-timer.ts';
+import { WithheldJobs } from './withheld-jobs.ts';
 
 /** Each round of retries is at its own place in the log. */
 const RETRY_WINDOWS = 8;
@@ -59,7 +60,7 @@ export class SharePartition {
   readonly health: ShareHealth;
   readonly permits: Permits;
   newJobs: NewJobs;
-  /** It is also `newJobs`. A group has one only with delays or order by key. */
+  /** It is also `newJobs`. A group has one only with delays, priorities or order by key. */
   scheduler: Scheduler | undefined;
   /** The records that are due for another attempt, with the number of deliveries so far. */
   readonly #retries: RetryQueue;
@@ -69,6 +70,7 @@ export class SharePartition {
   readonly #inDelivery = new OffsetRanges<true>();
   readonly #backoffs: Backoffs;
   readonly #dead = new OffsetRanges<LastAttempt>();
+  readonly #withheld: WithheldJobs;
   readonly #places: readonly { overlaps(span: OffsetRange): boolean }[];
   readonly #proposer: ShareProposer;
   readonly #sweep: SweepTimer;
@@ -89,6 +91,7 @@ export class SharePartition {
     this.#backoffs = new Backoffs(host, (range) =>
       this.#makeReady(range, range.value.deliveries, range.value.details.isSuspect),
     );
+    this.#withheld = new WithheldJobs(host);
     this.#retries = { offsets: new OffsetRanges(), source };
     this.#suspects = { offsets: new OffsetRanges(), source };
     this.#proposer = new ShareProposer(host, (settlements) => this.#didSettle(settlements));
@@ -102,6 +105,7 @@ export class SharePartition {
       this.locks,
       this.#backoffs,
       this.#dead,
+      this.#withheld.successors,
     ];
   }
 
@@ -138,6 +142,7 @@ export class SharePartition {
   close(): void {
     this.#sweep.cancel();
     this.#proposer.close();
+    this.#withheld.close();
     this.newJobs.close();
     this.#retries.source.clear();
   }
@@ -160,6 +165,12 @@ export class SharePartition {
   /** The failed records, and the jobs that wait for their keys. */
   get heldCount(): number {
     return this.failedCount + (this.scheduler?.blockedCount ?? 0);
+  }
+
+  /** The unfinished records, without a backlog that later jobs have passed. */
+  get unfinishedCount(): number {
+    const { state, lookahead } = this.host;
+    return state.unfinished.size - Math.max(0, (this.scheduler?.untakenBelow(state.nextOffset) ?? 0) - lookahead());
   }
 
   /** Fewer may wait for their dead letters, because each is stored with its reason. */
@@ -204,7 +215,7 @@ export class SharePartition {
 
   /** How many they would get without the group's pause and limits. */
   ready(withRetries: boolean): number {
-    const fresh = this.#newQueues.reduce((sum, queue) => sum + this.#countOf(queue), 0);
+    const fresh = this.#newQueues.reduce((sum, queue) => sum + (queue.countMax ? 0 : this.#countOf(queue)), 0);
     const count = fresh + (withRetries ? this.#countOf(this.#retries) : 0);
     return Math.max(0, Math.min(count, this.#partitionRoom));
   }
@@ -212,8 +223,9 @@ export class SharePartition {
   progress(): ShareProgress {
     const { log, state } = this.host;
     const scheduled = this.scheduler?.scheduledCount ?? 0;
-    const owed = state.unfinished.size + state.deferredCount + Math.max(0, endOffsetOf(this.host) - state.nextOffset);
-    const lag = Math.max(0, owed - scheduled);
+    const endOffset = endOffsetOf(this.host);
+    const owed = state.unfinished.size + state.deferredCount + Math.max(0, endOffset - state.nextOffset);
+    const lag = Math.max(0, owed - this.#withheld.countCancelled(endOffset) - scheduled);
     const running = this.locks.size;
     const delayed = this.#backoffs.size;
     const archiving = this.#dead.size;
@@ -239,6 +251,7 @@ export class SharePartition {
   /** To be called when the log's start or end has moved. */
   review(): void {
     this.#dropDeleted();
+    this.#reviewWithheld();
     const isIdle = this.#retryCount + this.#backoffs.size + this.locks.size === 0;
     if (isIdle) this.#retries.source.clear();
     this.newJobs.review();
@@ -259,16 +272,21 @@ export class SharePartition {
     for (const queue of this.#newQueues) this.#collect(queue, recordsMaxOf, limit, delivery);
     this.newJobs.review();
     if (delivery.size === 0) return undefined;
-    // Without a lease, the next leader could pass on a key whose job is still running.
-    if (isWorker || this.scheduler?.mode.isOrdered)
+    // Without a lease, the next leader could pass on a key whose job is still running. And apply could not tell
+    // whether the job that has an id is running.
+    if (isWorker || this.scheduler?.mode.isOrdered || this.host.log.jobs.ids.rowCount > 0)
       delivery.lease = this.#proposer.settle(
         this.#locksFor(delivery, 'lease').map((range) => this.locks.leased(range)),
       );
     return delivery;
   }
 
+  /** The jobs that were cancelled on their way leave the delivery. */
   deliver(delivery: Delivery): void {
     this.#end(delivery);
+    const cancelled = delivery.ranges.flatMap((range) => this.#withheld.cancelledIn(range));
+    delivery.withdraw(cancelled);
+    void this.#finish(cancelled, 'skipped');
     for (const range of this.#locksFor(delivery, delivery.isForWorker ? 'lease' : 'plain'))
       this.#put(this.locks, range, range.value);
     this.#sweep.within(SWEEP_MS.max);
@@ -383,12 +401,19 @@ export class SharePartition {
     delivery: Delivery,
     offsetMin = 0,
   ): void {
-    const { offsets, source } = queue;
+    const { offsets, source, countMax = Number.POSITIVE_INFINITY } = queue;
     const skipped = new OffsetRanges<true>();
-    for (let next = offsetMin; limit.isOpen && this.#lockRoom > 0;) {
+    const sizeMax = delivery.size + countMax;
+    for (let next = offsetMin; limit.isOpen && this.#lockRoom > 0 && delivery.size < sizeMax;) {
       const range = this.#firstOf(queue, next);
       if (range === undefined) break;
       const { from, value: deliveries } = range;
+      const withheld = this.#withheld.firstIn(range);
+      if (withheld?.from === from) {
+        offsets.take(withheld);
+        this.#put(withheld.isCancelled ? skipped : this.#withheld.successors, withheld, true);
+        continue;
+      }
       const batch = source.batchAt(from, isolationOf(this.host));
       limit.isReading = batch === 'reading';
       if (typeof batch === 'string') {
@@ -399,11 +424,12 @@ export class SharePartition {
       if (queue.mayTake?.(batch) === false) break;
       // Compaction and aborted transactions leave gaps before a batch.
       const isGap = from < batch.baseOffset;
-      const span = { from, to: Math.min(range.to, isGap ? batch.baseOffset : batch.lastOffset + 1) };
+      const span = { from, to: Math.min(withheld?.from ?? range.to, isGap ? batch.baseOffset : batch.lastOffset + 1) };
       const isSkipped = isGap || batch.isControl || batch.recordCount === 0;
       if (!isSkipped) {
         const bytes = delivery.has(batch) ? 0 : batch.sizeBytes;
-        span.to = from + limit.take(Math.min(span.to - from, this.#lockRoom), bytes, recordsMaxOf(deliveries));
+        const wanted = Math.min(span.to - from, this.#lockRoom, sizeMax - delivery.size);
+        span.to = from + limit.take(wanted, bytes, recordsMaxOf(deliveries));
         if (span.to === from) break;
         delivery.add(span, deliveries, batch, source);
         this.permits.use(span.to - from);
@@ -458,6 +484,13 @@ export class SharePartition {
     return (await confirmed(this.host.log)) ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER;
   }
 
+  /** A cancelled job must not hold its key or its successor for the rest of a backoff. */
+  #reviewWithheld(): void {
+    const cancelled = this.#takeRetries(this.#withheld.takeCancelled());
+    if (cancelled.length > 0) void this.#finish(cancelled, 'skipped');
+    for (const span of this.#withheld.takeFreed()) this.#makeReady(span, 0, false);
+  }
+
   /** A locked record stays with its member, which can still finish it. */
   #dropDeleted(): void {
     this.#takeRetries([{ from: 0, to: this.host.log.logStartOffset }]);
@@ -469,6 +502,7 @@ export class SharePartition {
       ...this.#retries.offsets.take(span),
       ...this.#suspects.offsets.take(span),
       ...this.#backoffs.drop(span),
+      ...this.#withheld.successors.take(span),
     ]);
   }
 
@@ -512,6 +546,12 @@ export class SharePartition {
       if (outcome !== 'leased') this.#put(awaitsAttempt(range.value) ? this.#backoffs : this.#dead, range, range.value);
       else this.#put(this.locks, range, inherited(range.value));
     }
+    // A cancelled job gets neither a retry nor a dead letter.
+    const cancelled = ranges.flatMap((range) => this.#withheld.cancelledIn(range));
+    void this.#finish(
+      [...this.#takeRetries(cancelled), ...cancelled.flatMap((span) => this.#dead.take(span))],
+      'skipped',
+    );
     if (ranges.length > 0) this.#sweep.within(this.#backoffs.leftMs);
     if (this.#dead.size > 0) this.host.onDeadRecords();
     this.review();

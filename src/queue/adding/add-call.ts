@@ -29,10 +29,14 @@ function summaryOf(outcomes: readonly AddOutcome[]): string {
 export class AddCall {
   readonly records: readonly JobRecord[];
   readonly sizeBytes: number;
+  /** It waits for an earlier `get` or `cancel` of one of its ids. */
+  isHeld = false;
   readonly #outcomes: AddOutcome[];
   readonly #onEnd: (result: StoredJob[] | AddJobError) => void;
   #open: number;
   #error: Error | undefined;
+  #hashes: ReadonlySet<string | undefined> | undefined;
+  #ended: PromiseWithResolvers<void> | undefined;
 
   constructor(records: readonly JobRecord[], onEnd: (result: StoredJob[] | AddJobError) => void) {
     this.records = records;
@@ -47,6 +51,17 @@ export class AddCall {
     return this.#error !== undefined;
   }
 
+  /** The call must be open. */
+  get ended(): Promise<void> {
+    this.#ended ??= Promise.withResolvers();
+    return this.#ended.promise;
+  }
+
+  hasId(hash: string): boolean {
+    this.#hashes ??= new Set(this.records.map(({ claim }) => claim?.hash));
+    return this.#hashes.has(hash);
+  }
+
   isOpen(index: number): boolean {
     return this.#outcomes[index] === undefined;
   }
@@ -55,6 +70,7 @@ export class AddCall {
     this.#outcomes[index] = outcome;
     this.#error ??= error;
     if (--this.#open > 0) return;
+    this.#ended?.resolve();
     this.#onEnd(this.#error ? new AddJobError(this.#error, this.#outcomes) : (this.#outcomes as StoredJob[]));
   }
 

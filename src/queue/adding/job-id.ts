@@ -1,7 +1,8 @@
 /** Validates a job's id, and turns it into what the partition keeps. */
-import { hash } from 'node:crypto';
+
 import type { RecordClaim } from '../../client/batch-claims.ts';
-import { ID_HASH_BYTES, ID_WINDOW_MS_MAX } from '../../kafka-protocol/id-claims.ts';
+import { jobIdHash } from '../../client/job-id-hash.ts';
+import { ID_WINDOW_MS_MAX } from '../../kafka-protocol/id-claims.ts';
 import type { NewJob } from '../queue.d.cts';
 
 const ID_LENGTH_MAX = 1024;
@@ -12,26 +13,33 @@ export interface JobId extends RecordClaim {
   readonly bytes: Uint8Array;
 }
 
-/** The hash covers the key, because jobs with different keys may be in different partitions. */
-export function jobIdOf({ id, idWindowMs }: NewJob, key: Uint8Array | null, runAtMs?: number): JobId | undefined {
+export function jobIdOf(
+  { id, idWindowMs, replace }: NewJob,
+  key: Uint8Array | null,
+  runAtMs?: number,
+): JobId | undefined {
+  if (replace !== undefined && typeof replace !== 'boolean') throw new TypeError('The field replace must be a boolean');
   if (id === undefined) {
-    if (idWindowMs === undefined) return undefined;
-    throw new TypeError('The field idWindowMs needs an id');
+    if (idWindowMs === undefined && !replace) return undefined;
+    throw new TypeError(`The field ${replace ? 'replace' : 'idWindowMs'} needs an id`);
   }
-  if (typeof id !== 'string') throw new TypeError('The field id must be a string. String() converts a number');
-  if (!isId(id, ID_LENGTH_MAX))
-    throw new TypeError(`The field id must be a well-formed string of 1 to ${ID_LENGTH_MAX} characters`);
+  checkId(id, 'field id');
   const windowMs = idWindowMs ?? 0;
   if (!(Number.isFinite(windowMs) && windowMs >= 0 && windowMs <= ID_WINDOW_MS_MAX))
     throw new TypeError(`The field idWindowMs must be a number from 0 to ${ID_WINDOW_MS_MAX}, which is 366 days`);
-  const text = `${key?.length ?? -1} ${id}`;
-  const digest = hash('sha256', key === null ? text : Buffer.concat([Buffer.from(text), key]), 'binary');
   return {
     bytes: Buffer.from(id),
-    hash: digest.slice(0, ID_HASH_BYTES),
+    hash: jobIdHash(id, key),
     runAtMs,
     windowMs: Math.ceil(windowMs),
+    replaces: replace === true,
   };
+}
+
+export function checkId(id: unknown, subject: string): void {
+  if (typeof id !== 'string') throw new TypeError(`The ${subject} must be a string. String() converts a number`);
+  if (!isId(id, ID_LENGTH_MAX))
+    throw new TypeError(`The ${subject} must be a well-formed string of 1 to ${ID_LENGTH_MAX} characters`);
 }
 
 export function isId(id: unknown, lengthMax: number): id is string {

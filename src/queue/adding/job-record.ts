@@ -7,26 +7,20 @@ import { RUN_AT_HEADER, runAtHeader, runAtIn, runAtProblem } from '../../kafka-p
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { NewJob } from '../queue.d.cts';
 import { unknownName } from '../unknown-name.ts';
+import { CONTENT_FIELDS, copyOf, headersIn, isA, valueIn } from './job-content.ts';
 import { type JobId, jobIdOf } from './job-id.ts';
 
 const FIELDS: readonly string[] = [
-  'key',
-  'value',
-  'headers',
-  'delayMs',
-  'runAt',
-  'id',
-  'idWindowMs',
-] satisfies (keyof NewJob)[];
+  ...CONTENT_FIELDS,
+  ...(['key', 'delayMs', 'runAt', 'id', 'idWindowMs', 'replace'] satisfies (keyof NewJob)[]),
+];
 const RUN_AT_MS_MAX = 10 ** 13 - 1;
-/** A handler may pass its job's headers on, and these would not be true of the new job. */
-const OWN_HEADERS: readonly string[] = Object.values(JOB_HEADER);
-const NO_HEADERS: readonly RecordHeader[] = [];
 
 export interface JobRecord extends OutgoingRecord {
   /** Undefined if the job is due by the caller's clock. It then needs no topic with delays. */
   readonly runAtMs: number | undefined;
   readonly claim: JobId | undefined;
+  readonly hasPriority: boolean;
 }
 
 export function hasId({ claim }: JobRecord): boolean {
@@ -59,7 +53,7 @@ function recordOf(job: NewJob, time: AddTime): JobRecord {
   // With a misspelled delay, the job would run at once.
   for (const name in job)
     if (!FIELDS.includes(name)) throw unknownName('field', name, `A job has ${FIELDS.join(', ')}`);
-  let headers = job.headers === undefined ? NO_HEADERS : headersOf(job.headers);
+  let headers = headersIn(job);
   const dueMs = dueMsOf(job, headers, time);
   const runAtMs = dueMs !== undefined && dueMs > time.wallMs ? dueMs : undefined;
   if ((runAtMs ?? 0) > RUN_AT_MS_MAX)
@@ -70,7 +64,8 @@ function recordOf(job: NewJob, time: AddTime): JobRecord {
   const key = copyOf(job.key ?? null, 'field key');
   const claim = jobIdOf(job, key, dueMs && Math.max(0, dueMs));
   if (claim !== undefined) headers = [...headers, { key: JOB_HEADER.id, value: claim.bytes }];
-  const record = { timestamp: time.wallMs, key, value: copyOf(job.value, 'field value'), headers, runAtMs, claim };
+  const hasPriority = (job.priority ?? 'normal') !== 'normal';
+  const record = { timestamp: time.wallMs, key, value: valueIn(job), headers, runAtMs, claim, hasPriority };
   if (sizeOf(record) > BATCH_BYTES_MAX) throw new TypeError(`A job must have less than ${BATCH_BYTES_MAX} bytes`);
   return record;
 }
@@ -93,25 +88,4 @@ function dueMsOf(
   const problem = runAtProblem(runAtMs, RUN_AT_MS_MAX);
   if (problem !== undefined) throw new TypeError(problem);
   return runAtMs;
-}
-
-export function headersOf(headers: NonNullable<NewJob['headers']>): RecordHeader[] {
-  if (!isA('Object', headers)) throw new TypeError("The field headers must be an object, such as { name: 'text' }");
-  return Object.entries(headers).flatMap(([key, values = []]) =>
-    OWN_HEADERS.includes(key) ? [] : [values].flat().map((value) => ({ key, value: copyOf(value, `header ${key}`) })),
-  );
-}
-
-export function copyOf(data: unknown, subject: string): Uint8Array | null {
-  if (data === null) return null;
-  if (typeof data === 'string') return Buffer.from(data);
-  if (isA('Uint8Array', data)) return Buffer.from(data as Uint8Array);
-  throw new TypeError(`The ${subject} must be a string, a Buffer or null. JSON.stringify() converts other values`);
-}
-
-const TAGS = { Object: '[object Object]', Date: '[object Date]', Uint8Array: '[object Uint8Array]' };
-
-/** Unlike `instanceof`, this also works in jest's sandbox and under fake timers. */
-export function isA(type: keyof typeof TAGS, value: unknown): boolean {
-  return Object.prototype.toString.call(value) === TAGS[type];
 }

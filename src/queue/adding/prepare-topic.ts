@@ -1,7 +1,7 @@
 /** Creates a queue's topic if it is missing, and lets retention know that it has jobs. */
 
 import { alterConfigs, type Config, describeConfigs, latestConfigs } from '../../client/configs.ts';
-import { DELAYS } from '../../client/expect-delays.ts';
+import { DELAY_MAX, DELAYS } from '../../client/expect-delays.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
 import { unlessRejected } from '../../client/request-error.ts';
 import { createTopic } from '../../client/topics.ts';
@@ -28,7 +28,17 @@ export async function prepareTopic(client: KafkaClient, options: QueueOptions, k
     await create(client, options).catch(needs(`Create on topic ${topic}, which is missing`, [], 'queue'));
   const metadata = await expectAllowed(client, topic, 'write').catch(needs(`Write on topic ${topic}`, [], 'queue'));
   await markAsQueue(client, topic).catch(unlessRejected);
+  if (options.maxDelayMs !== undefined) await allowDelay(client, topic, options.maxDelayMs);
   return metadata;
+}
+
+/** It never lowers the limit, because another process may need it. Kafka has none. */
+async function allowDelay(client: KafkaClient, name: string, delayMs: number): Promise<void> {
+  const resource = { kind: 'topic', name } as const;
+  const configs = await latestConfigs(client, resource).catch(needs(`DescribeConfigs on topic ${name}`, [], 'queue'));
+  if (!(Number(find(configs, DELAY_MAX)?.value) < delayMs)) return;
+  const changes = [{ name: DELAY_MAX, value: `${delayMs}` }];
+  await alterConfigs(client, resource, changes).catch(needs(`AlterConfigs on topic ${name}`, changes, 'queue'));
 }
 
 /** Until a worker has fetched from it, nothing else tells a broker that a topic from another tool has jobs. */

@@ -2,6 +2,7 @@
  * A queue from `openQueue` to `close`. Calls are checked against the topic and handed to the partitions in their order.
  * From there on, no partition waits for another. A queue without jobs sends nothing.
  */
+
 import { addressOf, type KafkaClient } from '../../client/kafka-client.ts';
 import { PartitionWriter, type WriterHost } from '../../client/partition-writer.ts';
 import { produceRequest } from '../../client/produce-requests.ts';
@@ -12,10 +13,11 @@ import { IDLE_MS_MAX } from '../connections/broker-pool.ts';
 import { TICK_MS } from '../leader-link.ts';
 import type { NewJob, Queue, QueueOptions, StoredJob } from '../queue.d.cts';
 import { AddCall, AddJobError } from './add-call.ts';
+import { IdTurns } from './id-turns.ts';
 import { type AddTime, hasId, isDelayed, type JobRecord, recordsOf } from './job-record.ts';
 import { prepareTopic } from './prepare-topic.ts';
 import { TopicLayout } from './topic-layout.ts';
-import { confirmDelays, confirmIds, problemOf, readRules, type TopicRules } from './topic-rules.ts';
+import { confirmDelays, confirmIds, needsOwnBrokers, problemOf, readRules, type TopicRules } from './topic-rules.ts';
 
 const DEFAULTS = { timeoutMs: 30_000, maxBufferBytes: 256 * 2 ** 20 };
 /** A broker reads a whole batch for each delayed job in it that becomes due. */
@@ -29,6 +31,10 @@ const STEP_BACK_MS_MAX = 10_000;
 /** When jobs have waited for this many ticks, the queue checks whether their partition has another leader. */
 const LATE_TICKS = 3;
 
+export interface OpenWriter extends Pick<Queue, 'add' | 'close'> {
+  readonly turns: Pick<IdTurns, 'take'>;
+}
+
 export class QueueWriter {
   readonly #machine: ClientMachine;
   readonly #timeoutMs: number;
@@ -40,11 +46,14 @@ export class QueueWriter {
   readonly #writers = new Map<number, PartitionWriter<JobRecord>>();
   /** The calls that have not ended, in order. */
   readonly #calls = new Set<AddCall>();
+  readonly #turns = new IdTurns(this.#calls);
   /** The latest calls, whose jobs have not been handed to the partitions yet. */
   #unplaced: AddCall[] = [];
   #unplacedTicks = 0;
   /** The topic that the writers and the rules belong to. */
   #topicId: string | undefined;
+  /** The number of partitions by which the writers' job ids were placed, once they have had one. */
+  #idPartitions: number | undefined;
   #rules: TopicRules | undefined;
   /**
    * The calls that were made before the rules were read. Only these are rejected for breaking a rule. For a later call,
@@ -63,14 +72,14 @@ export class QueueWriter {
   #onDrained: (() => void) | undefined;
 
   /** The options must be valid. */
-  static async open(options: QueueOptions, machine: ClientMachine): Promise<Queue> {
+  static async open(options: QueueOptions, machine: ClientMachine): Promise<OpenWriter> {
     const queue = new QueueWriter(options, machine);
     const close = (): Promise<void> => (queue.#closed ??= queue.#close());
     const keepAlive = machine.keepAlive?.();
     try {
       const metadata = await queue.#lookups.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
       queue.#layout.routes.learn(await prepareTopic(queue.#lookups, options, metadata));
-      return { add: queue.#add.bind(queue), close, [Symbol.asyncDispose]: close } as Queue;
+      return { add: queue.#add.bind(queue) as Queue['add'], close, turns: queue.#turns };
     } catch (error) {
       await close();
       throw error;
@@ -102,8 +111,10 @@ export class QueueWriter {
       ],
       bytesMaxWith: (record) =>
         Math.min(this.#rules!.bytesMax, BATCH_BYTES[isDelayed(record) ? 'delayed' : 'immediate']),
-      produce: ({ leader, topicId }, batch, timeoutMs) =>
-        client.askOnce(leader, produceRequest({ name: topic, topicId }, [batch], timeoutMs), timeoutMs),
+      produce: ({ leader, topicId }, batch, timeoutMs) => {
+        const target = { name: topic, topicId, partitionCount: this.#idPartitions ?? -1 };
+        return client.askOnce(leader, produceRequest(target, [batch], timeoutMs), timeoutMs);
+      },
       wake,
     };
   }
@@ -131,6 +142,7 @@ export class QueueWriter {
       }
       if (this.#calls.size === 0) this.#dropIdleConnections();
       this.#bufferBytes += chargedBytes;
+      this.#turns.hold(call, this.#host.wake);
       this.#calls.add(call);
       this.#unplaced.push(call);
       this.#wake();
@@ -180,7 +192,8 @@ export class QueueWriter {
     this.#usedMs = this.#machine.clock.wallMs();
     this.#keepAlive ??= this.#machine.keepAlive?.();
     this.#timer ??= this.#machine.timers.after(TICK_MS, () => this.#tick());
-    if (this.#topicId !== this.#layout.topicId) {
+    const { topicId, partitionCount } = this.#layout;
+    if (this.#topicId !== topicId || (this.#idPartitions ?? partitionCount) !== partitionCount) {
       if ([...this.#writers.values()].some(({ hasRequest }) => hasRequest)) return;
       this.#changeTopic();
     }
@@ -217,10 +230,11 @@ export class QueueWriter {
     else this.#rest();
   }
 
-  /** A topic that was created again may have other partitions and configs, so the waiting jobs start over. */
+  /** A topic that was created again may have other configs, and new partitions move ids. So the waiting jobs start over. */
   #changeTopic(): void {
-    for (const writer of this.#writers.values())
-      writer.failDoubted(new Error(`Topic ${this.#host.topic} was deleted and created again`));
+    const change = this.#topicId === this.#layout.topicId ? 'got more partitions' : 'was deleted and created again';
+    for (const writer of this.#writers.values()) writer.failDoubted(new Error(`Topic ${this.#host.topic} ${change}`));
+    this.#idPartitions = undefined;
     this.#writers.clear();
     this.#unplaced = [...this.#calls];
     this.#rules = undefined;
@@ -231,7 +245,7 @@ export class QueueWriter {
     const { topic } = this.#host;
     let count = 0;
     for (const call of this.#unplaced) {
-      if (this.#rules === undefined) break;
+      if (this.#rules === undefined || call.isHeld) break;
       const problem = problemOf(call.records, this.#rules, topic, this.#steadyMs);
       if (problem === undefined) this.#distribute(call);
       else if (this.#judged.has(call)) call.reject(new Error(problem));
@@ -240,13 +254,14 @@ export class QueueWriter {
     }
     if (count > 0) this.#unplacedTicks = 0;
     this.#unplaced.splice(0, count);
-    if (this.#unplaced.length > 0 && !this.#isReadingRules) void this.#readRules();
+    if (this.#unplaced[0]?.isHeld === false && !this.#isReadingRules) void this.#readRules();
   }
 
   #distribute(call: AddCall): void {
     for (let index = 0; index < call.records.length; index++) {
       if (!call.isOpen(index)) continue;
       const { key, claim } = call.records[index]!;
+      if (claim !== undefined) this.#idPartitions = this.#layout.partitionCount;
       const partition = this.#layout.partitionFor(key ?? claim?.bytes);
       entryOf(this.#writers, partition, () => new PartitionWriter(partition, this.#host)).add(call, index);
     }
@@ -256,10 +271,10 @@ export class QueueWriter {
     const [topicId, calls] = [this.#topicId, [...this.#unplaced]];
     // Several leaders are asked, because one may be silent.
     const routes = Array.from(this.#layout.routes.byLeader.values(), ([route]) => route!).slice(0, 3);
-    const needsIds = calls.some(({ records }) => records.some(hasId));
+    const asksLevel = calls.some(({ records }) => records.some(needsOwnBrokers));
     this.#isReadingRules = true;
     const asked = routes.map((route) =>
-      readRules(this.#lookups, route.leader, this.#host.topic, needsIds).catch((error: Error) => {
+      readRules(this.#lookups, route.leader, this.#host.topic, asksLevel).catch((error: Error) => {
         this.#layout.routes.forget(route, addressOf(route.leader));
         throw error;
       }),

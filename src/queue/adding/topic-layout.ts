@@ -39,6 +39,10 @@ export class TopicLayout {
     });
   }
 
+  get partitionCount(): number {
+    return this.#partitionCount;
+  }
+
   /** Whether the partition count is recent enough to place keys by it. */
   get isFresh(): boolean {
     return this.#ageMs < AGE_MS.max;

@@ -6,7 +6,7 @@ import { featureLevelsIn, OWN_BROKERS, SOFTWARE } from '../../client/feature-lev
 import type { Endpoint, KafkaClient } from '../../client/kafka-client.ts';
 import { fitsAlone } from '../../client/producer.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
-import { FLOOR_LEVEL } from '../../std/feature-level.ts';
+import { FLOOR_LEVEL, LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { DENIED, hasCode } from '../permissions.ts';
 import { hasId, type JobRecord } from './job-record.ts';
 
@@ -18,8 +18,8 @@ export interface TopicRules {
   /** Why a delay cannot be relied on. Undefined if it can. */
   readonly delayProblem: string | undefined;
   readonly delayMaxMs: number;
-  /** The same for a job id. The broker is asked only when a job has one. */
-  readonly idProblem: string | undefined;
+  /** The feature level. The broker is asked only when a job needs one. */
+  readonly level: number | undefined;
   readonly bytesMax: number;
 }
 
@@ -27,7 +27,7 @@ export async function readRules(
   client: KafkaClient,
   broker: Endpoint,
   topic: string,
-  needsIds = false,
+  asksLevel = false,
 ): Promise<TopicRules> {
   const names = [DELAYS, DELAY_MAX, BYTES_MAX, POLICY];
   const configs = await configsAt(client, broker, { topic, names, timeoutMs: TIMEOUT_MS }).catch((error): undefined => {
@@ -35,7 +35,7 @@ export async function readRules(
   });
   return {
     delayProblem: await whyNoDelays(topic, configs, async () => (await levelsAt(client, broker)).before),
-    idProblem: needsIds ? await whyNoIds(client, broker) : 'The cluster has not been asked about job ids',
+    level: asksLevel ? (await levelsAt(client, broker)).before : undefined,
     delayMaxMs: Number(configs?.get(DELAY_MAX) ?? 0),
     bytesMax: Number(configs?.get(BYTES_MAX) ?? Number.POSITIVE_INFINITY),
   };
@@ -49,13 +49,23 @@ export async function confirmDelays(client: KafkaClient, leader: Endpoint, topic
 
 /** A leader that does not know job ids would skip them in the request, and store the jobs. */
 export async function confirmIds(client: KafkaClient, leader: Endpoint): Promise<void> {
-  const problem = await whyNoIds(client, leader);
-  if (problem !== undefined) throw new Error(problem);
+  if ((await levelsAt(client, leader)).before < FLOOR_LEVEL) throw new Error(ignored('id'));
 }
 
-async function whyNoIds(client: KafkaClient, broker: Endpoint): Promise<string | undefined> {
-  if ((await levelsAt(client, broker)).before >= FLOOR_LEVEL) return undefined;
-  return `This cluster would ignore the id, which needs ${OWN_BROKERS}`;
+export function needsOwnBrokers(record: JobRecord): boolean {
+  return hasId(record) || record.hasPriority;
+}
+
+function ignored(field: string): string {
+  return `This cluster would ignore the ${field}, which needs ${OWN_BROKERS}`;
+}
+
+function levelProblem({ claim, hasPriority }: JobRecord, level: number | undefined): string | undefined {
+  if (level === undefined) return 'The cluster has not been asked for its feature level';
+  if (level < FLOOR_LEVEL) return ignored(claim === undefined ? 'priority' : 'id');
+  if (hasPriority && level < LEVEL.jobKinds) return needsLevel('A priority', LEVEL.jobKinds, level);
+  if (claim?.replaces && level < LEVEL.cancelledJobs) return needsLevel('Replacing a job', LEVEL.cancelledJobs, level);
+  return undefined;
 }
 
 async function levelsAt(client: KafkaClient, broker: Endpoint): Promise<ReturnType<typeof featureLevelsIn>> {
@@ -72,10 +82,12 @@ export function problemOf(
     `${records.length > 1 ? `The job at index ${index}` : 'It'} exceeds the topic's ${config}=${limit}. To raise that, run ${alterCommand(topic, `${config}=${unit}`)}`;
   for (const [index, record] of records.entries()) {
     if (!fitsAlone(record, rules.bytesMax)) return beyond(index, BYTES_MAX, rules.bytesMax, 'BYTES');
-    if (hasId(record) && rules.idProblem !== undefined) return rules.idProblem;
+    const problem = needsOwnBrokers(record) ? levelProblem(record, rules.level) : undefined;
+    if (problem !== undefined) return problem;
     if (record.runAtMs === undefined) continue;
     if (rules.delayProblem !== undefined) return rules.delayProblem;
-    if (record.runAtMs - nowMs > rules.delayMaxMs) return beyond(index, DELAY_MAX, rules.delayMaxMs, 'MS');
+    if (record.runAtMs - nowMs > rules.delayMaxMs)
+      return `${beyond(index, DELAY_MAX, rules.delayMaxMs, 'MS')}, or open the queue with maxDelayMs`;
   }
   return undefined;
 }

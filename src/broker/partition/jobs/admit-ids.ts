@@ -1,21 +1,21 @@
 /** The leader's check of a batch's job ids, before it proposes the batch. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { ID_CLAIM_BYTES, idClaimsProblem } from '../../../kafka-protocol/id-claims.ts';
+import { decodeIdClaims, ID_CLAIM_BYTES, idClaimsProblem } from '../../../kafka-protocol/id-claims.ts';
 import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import type { BatchIds } from '../batches-command.ts';
 import type { IdTerms } from './job-ids.ts';
 
 /** Provided by the module that keeps a broker's job ids within their limit. */
 export interface IdBudget<Holder> {
-  /** The terms on which the partition may take this many ids. Undefined while the job clock is unknown. */
-  termsFor(partition: Holder, count: number): IdTerms | undefined;
+  /** The terms on which the partition may take this many ids. Otherwise, why it takes none for now. */
+  termsFor(partition: Holder, count: number): IdTerms | string;
   didReject(partition: Holder): void;
 }
 
 export function admitIds(
   claims: Uint8Array,
   batch: RecordBatch,
-  termsFor: (count: number) => IdTerms | undefined,
+  termsFor: (count: number) => IdTerms | string,
 ): BatchIds | { readonly errorCode: ErrorCode; readonly message: string } {
   const problem =
     batch.producerId === -1 || batch.isTransactional
@@ -23,6 +23,7 @@ export function admitIds(
       : idClaimsProblem(claims, batch.recordCount);
   if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, message: problem };
   const terms = termsFor(claims.length / ID_CLAIM_BYTES);
-  if (terms !== undefined) return { ...terms, claims };
-  return { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, message: "The leader does not know the other brokers' time yet" };
+  if (typeof terms === 'string') return { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, message: terms };
+  if (terms.hasSuccessors || !decodeIdClaims(claims).some(({ replaces }) => replaces)) return { ...terms, claims };
+  return { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, message: 'Replacing a job needs a higher feature level' };
 }

@@ -2,8 +2,11 @@
  * How far a job has got. The first share group to get there counts: otherwise a slow or abandoned group would keep ids
  * taken and ticks skipped, and the other groups would miss jobs.
  */
-import { spanOf } from '../shares/offset-ranges.ts';
-import type { ShareState } from '../shares/share-state.ts';
+import type { OffsetRange } from '../../../std/offset-range.ts';
+import { awaitsLetter, hasStarted, type ShareState } from '../shares/share-state.ts';
+
+/** A job is `pending` while it waits for its first attempt or for another one. */
+export type JobStage = 'pending' | 'running' | 'ended';
 
 export class JobProgress {
   readonly #logStartOffset: () => number;
@@ -12,6 +15,39 @@ export class JobProgress {
   constructor(logStartOffset: () => number, groups: () => ReadonlyMap<string, ShareState>) {
     this.#logStartOffset = logStartOffset;
     this.#groups = groups;
+  }
+
+  get groups(): Iterable<ShareState> {
+    return this.#groups().values();
+  }
+
+  /** A job runs while any group has a lease for it. One that only awaits its dead letter has ended. */
+  stageOf(offset: number, runAtMs: number | undefined): JobStage {
+    let isDead = false;
+    for (const { unfinished } of this.groups) {
+      const last = unfinished.at(offset);
+      if (last?.outcome === 'leased') return 'running';
+      isDead ||= awaitsLetter(last);
+    }
+    return isDead || this.isFinished(offset, runAtMs) ? 'ended' : 'pending';
+  }
+
+  /** Whether there are groups, and all of them have left these cancelled jobs behind. */
+  haveAllPassed(range: OffsetRange): boolean {
+    const hasPassed = ({ nextOffset, unfinished, cancelledInBlocks }: ShareState): boolean =>
+      range.to <= nextOffset && !unfinished.overlaps(range) && !cancelledInBlocks.overlaps(range);
+    return this.#groups().size > 0 && this.#groups().values().every(hasPassed);
+  }
+
+  /** The jobs in the range that wait for a running one. */
+  successorsIn(range: OffsetRange): number[] {
+    const links = [...this.groups].flatMap(({ successors }) => successors.waiting.within(range));
+    return links.filter(({ value }) => this.stageOf(value, undefined) === 'running').map(({ from }) => from);
+  }
+
+  /** The jobs that this one waits for, in any group. */
+  predecessorsOf(offset: number): number[] {
+    return [...this.groups].flatMap(({ successors }) => successors.waiting.at(offset) ?? []);
   }
 
   /** A deleted job counts as finished. So does one that all groups have skipped at their start, because none will run it. */
@@ -27,13 +63,12 @@ export class JobProgress {
   }
 
   /**
-   * Whether a job without a delay has yet to start. The offset -1 has no job. A postponed job has got its delivery
-   * back, so only its delay shows that it has started. A group that has skipped the job needs the next tick.
+   * Whether a job without a delay has yet to start. The offset -1 has no job.
+   * A group that has skipped the job needs the next tick.
    */
   isWaiting(offset: number): boolean {
     const hasPassed = (group: ShareState): boolean =>
-      group.isFinished(offset, undefined) ||
-      group.unfinished.within(spanOf(offset)).some(({ value }) => value.deliveries > 0 || value.details.delayMs > 0);
+      group.isFinished(offset, undefined) || hasStarted(group.unfinished.at(offset));
     return offset >= this.#logStartOffset() && ![...this.#groups().values()].some(hasPassed);
   }
 }

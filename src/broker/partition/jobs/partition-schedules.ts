@@ -31,6 +31,7 @@ export class PartitionSchedules {
         return this.#remove(change.id) ? ErrorCode.NONE : ErrorCode.RESOURCE_NOT_FOUND;
       case 'tick':
       case 'rememberedTick':
+      case 'manualTick':
         if (change.ticks.some((tick) => this.#byId.get(tick.id)?.revision !== tick.revision))
           return ErrorCode.INVALID_RECORD_STATE;
         this.#tick(change, revision, change.batch.length > 0 ? append(change.batch) : -1);
@@ -54,7 +55,7 @@ export class PartitionSchedules {
     let offset = baseOffset;
     for (const { id, nextMs, hasJob } of change.ticks) {
       const known = this.#byId.get(id)!;
-      const lastTickMs = change.kind === 'rememberedTick' ? known.nextMs : undefined;
+      const lastTickMs = { tick: undefined, rememberedTick: known.nextMs, manualTick: change.nowMs }[change.kind];
       const last = hasJob && { lastOffset: offset++, lastTickMs };
       this.#byId.set(id, { ...known, nextMs, plannedMs: change.nowMs, revision, ...last });
     }

@@ -9,9 +9,11 @@ import type { RecompressionTask, ValidationTask } from './recompression-task.ts'
 /** The list is copied to the broker's thread, and a small batch can expand to millions of records. */
 const LISTED_RECORDS_MAX = 10_000;
 
+type Found = Pick<Extract<Inspection, { kind: 'accepted' }>, 'maxTimestamp' | 'kinds'>;
+
 export type Recompressed =
-  | { readonly kind: 'valid'; readonly maxTimestamp: number }
-  | { readonly kind: 'recompressed'; readonly bytes: Uint8Array; readonly maxTimestamp: number }
+  | ({ readonly kind: 'valid' } & Found)
+  | ({ readonly kind: 'recompressed'; readonly bytes: Uint8Array } & Found)
   /** The batch is valid as it arrived, but exceeds `max.message.bytes` with the new codec. */
   | { readonly kind: 'oversized'; readonly sizeBytes: number; readonly maxTimestamp: number }
   | Extract<Inspection, { kind: 'refused' }>;
@@ -26,8 +28,8 @@ interface Work {
 export function validateBatch(records: Uint8Array, { limits }: ValidationTask): Work {
   const inspection = inspectBatch(records, { ...limits, listedRecordsMax: LISTED_RECORDS_MAX });
   if (inspection.kind === 'refused') return { result: inspection, workBytes: limits.decompressedBytesMax };
-  const { maxTimestamp, walkedBytes = limits.decompressedBytesMax } = inspection;
-  return { result: { kind: 'valid', maxTimestamp }, workBytes: walkedBytes };
+  const { maxTimestamp, kinds, walkedBytes = limits.decompressedBytesMax } = inspection;
+  return { result: { kind: 'valid', maxTimestamp, kinds }, workBytes: walkedBytes };
 }
 
 /** Never throws for anything that a client can send. */
@@ -35,7 +37,7 @@ export function recompressBatch(records: Uint8Array, { limits, codec, level }: R
   const inspection = inspectBatch(records, { ...limits, keepsRecords: true, listedRecordsMax: LISTED_RECORDS_MAX });
   // It may have expanded to the limit before it was refused.
   if (inspection.kind === 'refused') return { result: inspection, workBytes: limits.decompressedBytesMax };
-  const { batch, maxTimestamp } = inspection;
+  const { batch, maxTimestamp, kinds } = inspection;
   const plain = inspection.decompressed!;
   const workBytes = plain.length;
   const packed = compress(codec, plain, level);
@@ -48,5 +50,5 @@ export function recompressBatch(records: Uint8Array, { limits, codec, level }: R
     Buffer.compare(decompress(codec, bytes.subarray(RECORD_BATCH_HEADER_BYTES), limits.decompressedBytesMax), plain) ===
       0;
   assert(isIntact, `Compression codec ${codec} changed the records`);
-  return { result: { kind: 'recompressed', bytes, maxTimestamp }, workBytes };
+  return { result: { kind: 'recompressed', bytes, maxTimestamp, kinds }, workBytes };
 }

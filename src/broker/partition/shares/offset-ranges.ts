@@ -62,6 +62,12 @@ export class OffsetRanges<Value> {
     return found;
   }
 
+  /** Unlike {@link within}, this costs nothing for the ranges that the caller does not reach. */
+  *walk({ from, to }: OffsetRange): Generator<OffsetRange> {
+    for (let next = this.firstFrom(from); next !== undefined && next.from < to; next = this.firstFrom(next.to))
+      yield { from: next.from, to: Math.min(next.to, to) };
+  }
+
   /** Removes and returns what lies within the span. */
   take(span: OffsetRange): ValuedRange<Value>[] {
     const taken = this.within(span);
@@ -136,6 +142,8 @@ function indexIn(spans: readonly OffsetRange[], offset: number): number {
   }
   return low;
 }
+
+export type OffsetsView<Value> = Omit<OffsetRanges<Value>, 'set' | 'take' | 'takeWhere'>;
 
 export function sizeOf(spans: readonly OffsetRange[]): number {
   return spans.reduce((sum, { from, to }) => sum + to - from, 0);

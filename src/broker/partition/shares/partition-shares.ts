@@ -4,11 +4,13 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { binary, compactString, int64, type Layout, list, repeated, struct } from '../../calls/binary.ts';
 import { delayBlock } from './delay-block.ts';
 import { LetterMarks, markedRange } from './letter-marks.ts';
-import type { ValuedRange } from './offset-ranges.ts';
+import type { OffsetsView, ValuedRange } from './offset-ranges.ts';
+import { offsetSet } from './offset-set.ts';
 import { settlement } from './settlement.ts';
 import type { ShareChange } from './share-command.ts';
 import { awaitsAttempt, type LastAttempt, ShareState } from './share-state.ts';
 import { joinTraits, NO_TRAITS, shareTraits } from './share-traits.ts';
+import { Successors } from './successors.ts';
 
 export const SHARE_GROUPS_PER_PARTITION_MAX = 100;
 
@@ -34,11 +36,13 @@ const PROGRESS = struct({
 });
 const BLOCKS = list(delayBlock);
 const TRAITS = struct({ traits: shareTraits, skippedTo: int64 });
+const IDS = struct({ cancelledInBlocks: offsetSet, successors: Successors.layout });
 const MARKS = struct({ handledCount: int64, ranges: list(markedRange) });
 /**
  * A negated epoch says that blocks of delayed jobs follow the group's progress.
  * The marks of dead letters follow if the next offset is stored as -1 minus itself. From level 18, the group's traits
- * follow if the count of accepted records is stored in that way.
+ * follow if the count of accepted records is stored in that way, and its cancelled jobs and successors if that of
+ * retried records is.
  */
 const GROUP: Layout<readonly [groupId: string, ShareState]> = {
   write(writer, [groupId, state]) {
@@ -47,11 +51,15 @@ const GROUP: Layout<readonly [groupId: string, ShareState]> = {
     const hasMarks = state.marks.rangeCount > 0 || state.handledCount > 0;
     const nextOffset = hasMarks ? -1 - state.nextOffset : state.nextOffset;
     const hasTraits = state.traits !== NO_TRAITS || state.skippedTo > 0;
-    const totals = hasTraits ? { ...state.totals, accepted: -1 - state.totals.accepted } : state.totals;
+    const hasIds = state.cancelledInBlocks.size + state.successors.waiting.size > 0;
+    const totals = { ...state.totals };
+    if (hasTraits) totals.accepted = -1 - totals.accepted;
+    if (hasIds) totals.retried = -1 - totals.retried;
     PROGRESS.write(writer, { groupId, ...state, epoch, nextOffset, totals, unfinished: state.unfinished.all });
     if (blocks.length > 0) BLOCKS.write(writer, blocks);
     if (hasMarks) MARKS.write(writer, { handledCount: state.handledCount, ranges: state.marks.all });
     if (hasTraits) TRAITS.write(writer, state);
+    if (hasIds) IDS.write(writer, state);
   },
   read(reader) {
     const { groupId, epoch, nextOffset, metadataIndex, totals, unfinished } = PROGRESS.read(reader);
@@ -67,6 +75,10 @@ const GROUP: Layout<readonly [groupId: string, ShareState]> = {
     if (totals.accepted < 0) {
       state.totals.accepted = -1 - totals.accepted;
       Object.assign(state, TRAITS.read(reader));
+    }
+    if (totals.retried < 0) {
+      state.totals.retried = -1 - totals.retried;
+      Object.assign(state, IDS.read(reader));
     }
     return [groupId, state];
   },
@@ -97,7 +109,12 @@ export class PartitionShares {
     return STORED.encode([...this.#groups]);
   }
 
-  apply(change: ShareChange, index: number, { startOffset, endOffset }: LogBounds): ErrorCode {
+  apply(
+    change: ShareChange,
+    index: number,
+    { startOffset, endOffset }: LogBounds,
+    cancelled?: OffsetsView<true>,
+  ): ErrorCode {
     const known = this.#groups.get(change.groupId);
     switch (change.kind) {
       case 'settle':
@@ -112,7 +129,7 @@ export class PartitionShares {
       case 'reschedule':
         if (known?.epoch !== change.epoch) return ErrorCode.INVALID_RECORD_STATE;
         if (change.logStartOffset !== startOffset) return ErrorCode.OFFSET_OUT_OF_RANGE;
-        known.reschedule(change, change.atMs);
+        known.reschedule(change, change.atMs, cancelled);
         known.metadataIndex = change.metadataIndex;
         return ErrorCode.NONE;
       case 'mark':

@@ -2,13 +2,15 @@
  * What one share group has done with a partition's records. Only unfinished records take space, so a record that stays
  * unfinished for long does not limit how far the group can go on.
  */
+
 import type { Handling, MarkOutcome, NamedLetter } from '../../../kafka-protocol/jobs-api.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { type DelayBlock, owes, type Rescheduling } from './delay-block.ts';
 import { isStandIn, LetterMarks, type LetterRound, MARK_RANGES_MAX, standInFor } from './letter-marks.ts';
-import { OffsetRanges, sizeOf, spanOf, type ValuedRange } from './offset-ranges.ts';
+import { OffsetRanges, type OffsetsView, sizeOf, spanOf, type ValuedRange } from './offset-ranges.ts';
 import { areSameDetails, NO_DETAILS, type Settlement } from './settlement.ts';
 import { NO_TRAITS } from './share-traits.ts';
+import { Successors } from './successors.ts';
 
 /** The latest settlement of an unfinished record. A delivery without a lease counts only once it has ended. */
 export interface LastAttempt extends Omit<Settlement, 'from' | 'to'> {
@@ -20,6 +22,13 @@ export type ShareTotals = Record<'accepted' | 'retried' | 'dead' | 'deleted', nu
 export interface MarkedLetter extends LetterRound {
   /** The time in the job's record. Only a retry needs it. */
   readonly runAtMs: number | undefined;
+}
+
+/** Tells the leader what entries other than its own have changed. It is called during apply. */
+export interface ShareObserver {
+  didCancel(offset: number): void;
+  /** These successors no longer wait. */
+  didFree(offsets: readonly number[]): void;
 }
 
 const NO_ATTEMPT: LastAttempt = { outcome: 'released', deliveries: 0, details: NO_DETAILS, atMs: 0 };
@@ -34,6 +43,10 @@ export class ShareState {
   readonly unfinished = new OffsetRanges(isSameAttempt);
   /** The delayed jobs that are not nearly due. */
   readonly blocks = new OffsetRanges<DelayBlock>();
+  /** The cancelled jobs in the blocks. They stay there until their time, and are then skipped. */
+  cancelledInBlocks = new OffsetRanges<true>();
+  successors = new Successors();
+  observer: ShareObserver | undefined;
   readonly totals: ShareTotals;
   /** Unlike the rest, they outlast a reset, because the letters do. */
   marks = new LetterMarks();
@@ -71,13 +84,29 @@ export class ShareState {
     return runAtMs === undefined || block === undefined || !owes(block, { runAtMs, offset });
   }
 
-  reschedule({ blocks, deferred, promoted, deleted }: Rescheduling, atMs: number): void {
+  /** Makes the job at `offset` wait until the started one has ended. */
+  addSuccessor(offset: number, started: number): void {
+    this.#didFree(this.successors.link(offset, started));
+  }
+
+  /** The job must be unfinished. Only the leader settles it, because it may be delivering it. */
+  noteCancelled(offset: number, runAtMs: number | undefined): void {
+    const block = this.blocks.at(offset);
+    if (runAtMs !== undefined && block !== undefined && owes(block, { runAtMs, offset }))
+      this.cancelledInBlocks.set(spanOf(offset), true);
+    this.observer?.didCancel(offset);
+  }
+
+  reschedule({ blocks, deferred, promoted, deleted }: Rescheduling, atMs: number, cancelled?: OffsetsView<true>): void {
     for (const block of blocks) {
       for (const { value: replaced } of this.blocks.within(block)) this.blocks.take(replaced);
       if (block.count > 0) this.blocks.set(block, block);
     }
     for (const { from, to } of deferred) this.#take(from, to);
     for (const span of promoted) this.unfinished.set(span, NO_ATTEMPT);
+    for (const span of deferred.flatMap((each) => cancelled?.within(each) ?? []))
+      this.cancelledInBlocks.set(span, true);
+    for (const span of promoted) this.cancelledInBlocks.take(span);
     this.#noteDeleted(deleted, atMs);
   }
 
@@ -129,6 +158,7 @@ export class ShareState {
     else if (outcome !== 'skipped')
       for (const range of ranges) this.unfinished.set(range, { outcome, deliveries, details, atMs });
     if (outcome === 'released') this.totals.retried += sizeOf(ranges);
+    if (!mayRunAgain(settlement)) this.#didFree(this.successors.end(settlement));
   }
 
   /** A leased record can still be finished. One that waits for its dead letter still gets it, without its content. */
@@ -141,13 +171,19 @@ export class ShareState {
     for (const { value: block } of this.blocks.within({ from: 0, to })) {
       if (block.to > to) break;
       this.blocks.take(block);
-      this.#noteDeleted(block.count, atMs);
+      this.#noteDeleted(block.count - sizeOf(this.cancelledInBlocks.take(block)), atMs);
     }
+    this.cancelledInBlocks.take({ from: 0, to });
+  }
+
+  #didFree(offsets: readonly number[]): void {
+    if (offsets.length > 0) this.observer?.didFree(offsets);
   }
 
   /** The letter of a retried job may be its last copy. */
   #drop(range: OffsetRange, atMs: number): void {
     this.#noteDeleted(range.to - range.from, atMs);
+    this.#didFree(this.successors.end(range));
     this.handledCount = Math.max(0, this.handledCount - this.marks.reopen(range));
   }
 
@@ -165,6 +201,15 @@ export class ShareState {
 
 export function awaitsAttempt({ outcome }: Pick<Settlement, 'outcome'>): boolean {
   return outcome === 'released' || outcome === 'returned';
+}
+
+/** A postponed job has got its delivery back, so only its delay shows that it has started. */
+export function hasStarted(last: LastAttempt | undefined): boolean {
+  return last !== undefined && (last.deliveries > 0 || last.details.delayMs > 0);
+}
+
+export function mayRunAgain(last: Pick<Settlement, 'outcome'>): boolean {
+  return last.outcome === 'leased' || awaitsAttempt(last);
 }
 
 export function awaitsLetter(last: Pick<Settlement, 'outcome'> | undefined): boolean {

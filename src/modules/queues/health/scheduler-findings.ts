@@ -27,6 +27,19 @@ export function* schedulerFindings(shares: readonly SharePartition[]): Generator
       ),
     };
   }
+  for (const { first, about } of byGroup(shares.filter(({ scheduler }) => scheduler?.isOutOfRuns === true))) {
+    yield {
+      code: 'queue-backlog-too-mixed',
+      severity: 'warning',
+      ...about('cannot look past its backlog'),
+      cause: `The jobs that wait in ${partitionName(first)} alternate too often between priorities, or with jobs that have gone ahead`,
+      consequence: 'Later jobs with a priority or a time start only as the backlog shrinks. None is skipped',
+      ...adviseDescribing(
+        'Run more workers, or give the bulk of the jobs a topic of its own. To see the backlog',
+        first,
+      ),
+    };
+  }
   for (const { first, about } of byGroup(shares.filter(isStalled))) {
     const { offset, reason } = first.scheduler!.stall!;
     yield {

@@ -7,7 +7,7 @@ import type { SharePartition } from '../share-partition.ts';
 
 /** The fields are those of the Jobs API. */
 export interface JobStatus {
-  readonly state: LeaderJobState;
+  readonly state: LeaderJobState | 'cancelled';
   readonly attempts: number;
   readonly memberId?: string;
   readonly sinceMs?: number;
@@ -19,13 +19,15 @@ export function statusOf(share: SharePartition, offset: number, runAtMs: number 
   const { host, locks, health } = share;
   const { state, log } = host;
   const last = state.unfinished.at(offset);
-  const lock = locks.all.find(({ from, to }) => from <= offset && offset < to)?.value;
+  const lock = locks.at(offset);
   const reason = health.reasons.at(offset);
   if (lock !== undefined)
     return { state: 'running', attempts: lock.deliveries, memberId: lock.memberId, sinceMs: lock.sinceMs, reason };
+  if (last?.outcome === 'leased')
+    return { state: 'running', attempts: last.deliveries, memberId: last.details.memberId, sinceMs: last.atMs, reason };
+  if (log.jobs.cancelled.offsets.at(offset)) return { state: 'cancelled', attempts: -1 };
   if (last !== undefined) {
     const { deliveries: attempts, details, atMs: sinceMs } = last;
-    if (last.outcome === 'leased') return { state: 'running', attempts, memberId: details.memberId, sinceMs, reason };
     if (awaitsLetter(last)) return { state: 'dead', attempts, sinceMs, reason: details.reason };
     if (isRetrying(last)) return { state: 'retrying', attempts, sinceMs, nextMs: retryMs(host, last, offset), reason };
   }
@@ -42,9 +44,16 @@ export function isRetrying({ outcome, deliveries, details }: LastAttempt): boole
 
 /** Undefined if the job is due, or the topic ignores its time. */
 export function dueMsIfAhead(share: SharePartition, offset: number, runAtMs: number | undefined): number | undefined {
-  if (runAtMs === undefined || !share.scheduler?.mode.hasDelays || share.host.log.delays?.mode === 'false')
-    return undefined;
-  const { dueMsOf, jobClockMs, stampMs } = share.host;
+  return share.scheduler?.mode.hasDelays ? dueMsIn(share.host, offset, runAtMs) : undefined;
+}
+
+/** The same for a group that obeys delays. */
+export function dueMsIn(
+  { log, dueMsOf, jobClockMs, stampMs }: Pick<ShareHost, 'log' | 'dueMsOf' | 'jobClockMs' | 'stampMs'>,
+  offset: number,
+  runAtMs: number | undefined,
+): number | undefined {
+  if (runAtMs === undefined || log.delays?.mode === 'false') return undefined;
   const dueMs = dueMsOf({ offset, runAtMs });
   return dueMs > (Number.isFinite(jobClockMs()) ? jobClockMs() : stampMs()) ? dueMs : undefined;
 }

@@ -66,7 +66,7 @@ export class LetterMarker {
 
 async function mark(share: SharePartition, found: readonly FoundLetter[], marking: Marking): Outcomes {
   const how = marking.how as Handling;
-  const room = how === 'retried' ? WAITING_SHARE * share.waitingMax - share.host.state.unfinished.size : Infinity;
+  const room = how === 'retried' ? WAITING_SHARE * share.waitingMax - share.unfinishedCount : Infinity;
   const accepted: MarkedLetter[] = [];
   const outcomes = found.map((each): MarkOutcome => {
     const outcome = each.record === 'replaced' && !marking.hasStandIns ? 'replaced' : judge(share, each, how);

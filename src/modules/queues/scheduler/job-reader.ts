@@ -1,8 +1,10 @@
 /** Reads the times and keys of jobs. A read that fails is repeated, because neither may be guessed. */
+
 import pMap from 'p-map';
 import type { Isolation } from '../../../broker/partition/partition-log.ts';
 import { type RecordVisitor, type Scanned, scanRecords } from '../../../broker/partition/scan-records.ts';
 import { sizeOf } from '../../../broker/partition/shares/offset-ranges.ts';
+import { KIND, kindsOf, onlyPriorityOf } from '../../../kafka-protocol/job-kinds.ts';
 import type { RecordCursor } from '../../../kafka-protocol/record-cursor.ts';
 import { runAtOf } from '../../../kafka-protocol/run-at-header.ts';
 import { crc32c } from '../../../std/crc32c.ts';
@@ -127,7 +129,10 @@ export class JobReader {
   #jobOf(offset: number, record: RecordCursor | undefined): Job {
     const { hasDelays, isOrdered } = this.#mode;
     const key = isOrdered && record?.hasKey ? keyText(record.key!) : undefined;
-    return { offset, runAtMs: hasDelays ? timeOf(record) : undefined, key };
+    const kinds = record?.headerCount ? kindsOf(record) : KIND.normal;
+    const runAtMs = hasDelays && kinds & KIND.timed ? timeOf(record) : undefined;
+    const priority = kinds & KIND.normal ? 'normal' : onlyPriorityOf(kinds)!;
+    return { offset, runAtMs, key, priority, isTick: (kinds & KIND.tick) !== 0 };
   }
 }
 

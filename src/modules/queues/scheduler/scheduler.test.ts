@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
+import { noJobs } from '../../../../test/support/no-jobs.ts';
 import { spanOf } from '../../../broker/partition/shares/offset-ranges.ts';
 import { PartitionShares } from '../../../broker/partition/shares/partition-shares.ts';
 import {
@@ -62,6 +63,8 @@ class Queue {
     delays: { mode: 'true', maxMs: Number.POSITIVE_INFINITY },
     logStartOffset: 0,
     retention: {},
+    jobs: noJobs(),
+    sizeBytes: 0,
     localStartOffset: 0,
     highWatermark: 0,
     prepareRead: (offset: number) => offset < this.log.localStartOffset,

@@ -1,7 +1,8 @@
 /** Runs the scheduler's core for one share group and partition: it reads the log, proposes changes and keeps the timer. */
+
 import type { DelayBlock, Rescheduling } from '../../../broker/partition/shares/delay-block.ts';
 import { OffsetRanges, sizeOf, type ValuedRange } from '../../../broker/partition/shares/offset-ranges.ts';
-import { awaitsAttempt, type LastAttempt, type ShareState } from '../../../broker/partition/shares/share-state.ts';
+import { type LastAttempt, mayRunAgain, type ShareState } from '../../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { runAtMax } from '../../../kafka-protocol/run-at-header.ts';
 import { assert, unreachable, violated } from '../../../std/assert.ts';
@@ -11,17 +12,10 @@ import { endOffsetOf, isolationOf, type NewJobs, type ReadyQueue } from '../new-
 import type { ShareHost } from '../share-host.ts';
 import type { ShareProposer } from '../share-proposer.ts';
 import { SweepTimer } from '../sweep-timer.ts';
+import { type Lane, ORIGINS, type Origin } from './core/lanes.ts';
 import type { BusiestKey } from './core/ready-jobs.ts';
 import { SchedulerCore } from './core/scheduler-core.ts';
-import {
-  type Inherited,
-  type JobsRead,
-  ORIGINS,
-  type Origin,
-  type SchedulerEffect,
-  type SchedulerEvent,
-  type Situation,
-} from './core/types.ts';
+import type { Inherited, JobsRead, SchedulerEffect, SchedulerEvent, Situation } from './core/types.ts';
 import { JobReader, type ReadStall, ReadsEndedError, type SchedulerMode } from './job-reader.ts';
 
 const WINDOWS = 64;
@@ -50,9 +44,11 @@ export class Scheduler implements NewJobs {
   readonly #core: SchedulerCore;
   readonly #reader: JobReader;
   /** Each has its own windows, because they are at different places in the log. */
-  readonly #queues: Readonly<Record<Origin, ReadyQueue>>;
+  readonly #sources: Readonly<Record<Origin, BatchSource>>;
+  readonly #queues: ReadonlyMap<Lane, ReadyQueue>;
   readonly #timer: SweepTimer;
   #deletedTo: number;
+  #measured = { count: 0, bytesPerJob: 1 };
 
   constructor(host: ShareHost, inherited: Inherited, owner: SchedulerOwner) {
     const { log, state, configs, budgets, dueMsOf } = host;
@@ -65,17 +61,21 @@ export class Scheduler implements NewJobs {
     };
     this.#core = new SchedulerCore({ ...this.mode, jobsPerBlock: budgets.jobsPerBlock, dueMsOf }, inherited);
     this.#reader = new JobReader(host, this.mode);
-    this.#queues = {
-      block: this.#createQueue('block'),
-      log: this.#createQueue('log'),
-      immediate: this.#createQueue('immediate'),
+    this.#sources = {
+      block: this.#createSource('block'),
+      log: this.#createSource('log'),
+      immediate: this.#createSource('immediate'),
     };
+    this.#queues = new Map(this.#core.ready.lanes.all.map((lane) => [lane, this.#createQueue(lane)]));
     this.#timer = new SweepTimer(host, () => owner.review());
     this.#deletedTo = log.logStartOffset;
   }
 
   get queues(): readonly ReadyQueue[] {
-    return this.#core.turns.map((origin) => this.#queues[origin]);
+    return this.#core.turns.map(({ lane, countMax }) => {
+      const queue = this.#queues.get(lane)!;
+      return Number.isFinite(countMax) ? { ...queue, countMax } : queue;
+    });
   }
 
   get nextOffset(): number {
@@ -98,7 +98,7 @@ export class Scheduler implements NewJobs {
 
   /** The oldest job without a delay that has not started. */
   get oldestImmediateOffset(): number {
-    return this.#oldestWith(this.#core.ready.blocked.all.find(({ value }) => value === 'immediate'));
+    return this.#oldestWith(this.#core.ready.blocked.all.find(({ value }) => value.origin === 'immediate'));
   }
 
   /** The jobs that wait for their keys. */
@@ -108,7 +108,13 @@ export class Scheduler implements NewJobs {
 
   /** The jobs that are known not to be due. */
   get scheduledCount(): number {
-    return this.#core.scheduledCount(this.#nowMs);
+    const { log, state } = this.#host;
+    return this.#core.scheduledCount(this.#nowMs, log.jobs.cancelled.offsets, state.cancelledInBlocks.size);
+  }
+
+  /** See {@link SchedulerCore.isOutOfRuns}. */
+  get isOutOfRuns(): boolean {
+    return this.#core.isOutOfRuns;
   }
 
   /** The monotonic time since which delayed jobs have been ready without a break. */
@@ -127,11 +133,22 @@ export class Scheduler implements NewJobs {
   /** Whether jobs wait in the log because the group holds too many. */
   get isHeldUp(): boolean {
     const isOverdue = this.#core.firstDeferredMs <= this.#nowMs;
-    return this.blockedCount >= this.#owner.blockedMax() && (isOverdue || this.nextOffset < endOffsetOf(this.#host));
+    const hasUnread = this.#core.backlog.size > 0 || this.nextOffset < endOffsetOf(this.#host);
+    return this.blockedCount >= this.#owner.blockedMax() && (isOverdue || hasUnread);
+  }
+
+  /** The jobs without a time that are ready or in the backlog. They cost only their offsets. */
+  untakenBelow(offset: number): number {
+    const { ready, backlog } = this.#core;
+    const places = [
+      backlog,
+      ...ready.lanes.all.flatMap(({ origin, offsets }) => (origin === 'immediate' ? [offsets] : [])),
+    ];
+    return sizeOf(places.flatMap((place) => [...place.walk({ from: 0, to: offset })]));
   }
 
   overlaps(range: OffsetRange): boolean {
-    return this.#core.ready.overlaps(range);
+    return this.#core.ready.overlaps(range) || this.#core.backlog.overlaps(range);
   }
 
   /** The unfinished records that are not the scheduler's, because a leader has delivered them. */
@@ -158,7 +175,7 @@ export class Scheduler implements NewJobs {
     const deleted = { from: 0, to: this.#host.log.logStartOffset };
     if (deleted.to === this.#deletedTo) return;
     this.#deletedTo = deleted.to;
-    for (const { source } of Object.values(this.#queues)) source.dropCopiesBelow(deleted.to);
+    for (const source of Object.values(this.#sources)) source.dropCopiesBelow(deleted.to);
     this.#step({ kind: 'ended', ranges: this.#endedIn([deleted]) });
   }
 
@@ -169,14 +186,13 @@ export class Scheduler implements NewJobs {
     for (const origin of ORIGINS) {
       // The next due job is probably in the window of the last one.
       if (origin !== 'immediate' && nearlyDueCount > 0) continue;
-      const readyFrom = ready.queues[origin].first?.from ?? blockedFrom;
-      this.#queues[origin].source.dropWindowsBelow(Math.min(blockedFrom, readyFrom));
+      this.#sources[origin].dropWindowsBelow(Math.min(blockedFrom, ready.lanes.firstOffsetOf(origin)));
     }
   }
 
   close(): void {
     this.#timer.cancel();
-    for (const { source } of Object.values(this.#queues)) source.clear();
+    for (const source of Object.values(this.#sources)) source.clear();
   }
 
   /** Once the topic has disabled delays, the jobs that still wait are all due. */
@@ -194,24 +210,35 @@ export class Scheduler implements NewJobs {
     return Number.isFinite(nowMs) ? runAtMax(Math.max(nowMs, stampMs()), delays.maxMs) : Number.POSITIVE_INFINITY;
   }
 
-  #createQueue(origin: Origin): ReadyQueue {
-    const core = this.#core;
-    const offsets = core.ready.queues[origin];
+  /** The log's size is a sum over its segments, so it is taken again only when the log has doubled. */
+  get #bytesPerJob(): number {
+    const { log } = this.#host;
+    const count = log.highWatermark - log.localStartOffset;
+    if (count > 2 * this.#measured.count) this.#measured = { count, bytesPerJob: Math.max(1, log.sizeBytes / count) };
+    return this.#measured.bytesPerJob;
+  }
+
+  #createSource(origin: Origin): BatchSource {
+    return new BatchSource({
+      ...this.#host,
+      onReady: () => this.#host.wake(),
+      windowsMax: WINDOWS,
+      isScattered: true,
+      neededAfter: (offset, to, countMax) => this.#core.ready.nextOfKey(offset, origin, to, countMax),
+    });
+  }
+
+  #createQueue(lane: Lane): ReadyQueue {
+    const { offsets, origin } = lane;
     return {
       offsets: {
         get size(): number {
           return offsets.size;
         },
         firstFrom: (offset) => offsets.firstFrom(offset),
-        take: (range) => void core.step({ kind: 'taken', range, origin }, this.#situation()),
+        take: (range) => this.#core.take(range, lane),
       },
-      source: new BatchSource({
-        ...this.#host,
-        onReady: () => this.#host.wake(),
-        windowsMax: WINDOWS,
-        isScattered: true,
-        neededAfter: (offset, to, countMax) => core.ready.nextOfKey(offset, origin, to, countMax),
-      }),
+      source: this.#sources[origin],
     };
   }
 
@@ -226,7 +253,10 @@ export class Scheduler implements NewJobs {
       endOffset: endOffsetOf(host),
       lookahead: host.lookahead(),
       blockedMax: this.#owner.blockedMax(),
-      hasRoomForCopies: this.#queues.block.source.hasRoomForCopies,
+      hasRoomForCopies: this.#sources.block.hasRoomForCopies,
+      notes: host.log.jobs.notes,
+      cancelled: host.log.jobs.cancelled.offsets,
+      bytesPerJob: this.#bytesPerJob,
     };
   }
 
@@ -291,7 +321,8 @@ export class Scheduler implements NewJobs {
   }
 
   async #readJobs(read: JobsRead): Promise<SchedulerEvent> {
-    const source = read.purpose === 'started' ? undefined : this.#queues.block.source;
+    // A job that joins the backlog would keep its copy for long.
+    const source = read.purpose === 'started' || this.#core.backlog.size > 0 ? undefined : this.#sources.block;
     return { kind: 'didReadJobs', read, jobs: await this.#reader.readJobs(read.ranges, source) };
   }
 
@@ -326,8 +357,12 @@ export class Scheduler implements NewJobs {
   }
 
   #oldestWith(blocked: OffsetRange | undefined): number {
-    const { ready, nextOffset } = this.#core;
-    return Math.min(ready.queues.immediate.first?.from ?? nextOffset, blocked?.from ?? nextOffset);
+    const { ready, backlog, nextOffset } = this.#core;
+    return Math.min(
+      ready.lanes.firstOffsetOf('immediate'),
+      blocked?.from ?? nextOffset,
+      backlog.first?.from ?? nextOffset,
+    );
   }
 }
 
@@ -346,8 +381,4 @@ function obeysDelays({ log: { delays } }: ShareHost): boolean {
 
 function isUnstarted({ outcome, deliveries }: LastAttempt): boolean {
   return outcome === 'released' && deliveries === 0;
-}
-
-function mayRunAgain(last: LastAttempt): boolean {
-  return last.outcome === 'leased' || awaitsAttempt(last);
 }

@@ -32,6 +32,10 @@ export class LedSchedules {
     return this.#core.time.jobClockMs() + (this.#core.skippedMs?.() ?? 0);
   }
 
+  get stampMs(): number {
+    return this.#core.time.stampNowMs();
+  }
+
   get tickers(): Ticker[] {
     return [...this.#tickers.values()].filter(({ log }) => log.isReady);
   }
@@ -56,7 +60,7 @@ export class LedSchedules {
     return new Ticker(log, {
       timers: core.environment.timers,
       nowMs: () => this.nowMs,
-      stampMs: () => core.time.stampNowMs(),
+      stampMs: () => this.stampMs,
       featureLevel: () => core.cluster.image.featureLevel,
       recordRefusal: this.#recordRefusal,
       didTick: (added, skipped) => {

@@ -90,7 +90,10 @@ class NextTicks {
   }
 }
 
-function jobOf({ definition: { id, value, headers }, nextMs, lastTickMs }: Schedule, timestamp: number): NewRecord {
+export function jobOf(
+  { definition: { id, value, headers }, nextMs, lastTickMs }: Schedule,
+  timestamp: number,
+): NewRecord {
   const key = Buffer.from(id);
   const own: RecordHeader[] = [
     { key: JOB_HEADER.schedule, value: key },

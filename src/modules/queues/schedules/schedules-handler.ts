@@ -1,4 +1,5 @@
-/** Sets, removes and lists the schedules of a topic. Whoever may add jobs may change them. */
+/** Sets, removes, runs and lists the schedules of a topic. Whoever may add jobs may change them. */
+
 import type { HandlerServices } from '../../../broker/handlers/handler-services.ts';
 import { confirmed, ledPartition } from '../../../broker/handlers/partition-access.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../../../broker/network/dispatch.ts';
@@ -13,6 +14,7 @@ import { Partition } from '../../../broker/partition/partition.ts';
 import { TOPIC } from '../../../broker/security/rights.ts';
 import { shortened } from '../../../broker/security/shortened.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { priorityIn } from '../../../kafka-protocol/job-kinds.ts';
 import { RUN_AT_HEADER } from '../../../kafka-protocol/run-at-header.ts';
 import { sizeProblem } from '../../../kafka-protocol/schedule-size.ts';
 import {
@@ -21,8 +23,10 @@ import {
   type SchedulesResponse,
   schedulesApi,
 } from '../../../kafka-protocol/schedules-api.ts';
+import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import type { LedSchedules } from './led-schedules.ts';
 import { tickAfter } from './next-tick.ts';
+import { runSchedule } from './run-schedule.ts';
 import { timingProblem } from './timing-problem.ts';
 
 const FULL = `A topic can have ${SCHEDULES_MAX.count} schedules, with ${SCHEDULES_MAX.bytes} bytes in all. Remove some, or use another topic`;
@@ -71,6 +75,12 @@ async function handle(
         audit.changed(context, 'schedules', { topic: name, set: shortened(id) });
       return response;
     }
+    case SCHEDULE_ACTION.run: {
+      const response = await run(services, log, request);
+      if (response.errorCode === ErrorCode.NONE)
+        audit.changed(context, 'schedules', { topic: name, ran: shortened(id) });
+      return response;
+    }
     default:
       return failed(ErrorCode.INVALID_REQUEST, `This broker version does not support the action ${action}`);
   }
@@ -95,6 +105,23 @@ async function set(services: Services, log: Partition, definition: ScheduleDefin
   return described(log, [stored]);
 }
 
+async function run(
+  services: Services,
+  log: Partition,
+  { id, lastOffset }: SchedulesRequest,
+): Promise<SchedulesResponse> {
+  const { cluster, schedules, recordRefusal } = services;
+  const { featureLevel } = cluster.image;
+  if (featureLevel < LEVEL.manualTicks)
+    return failed(ErrorCode.UNSUPPORTED_VERSION, needsLevel('Running a schedule', LEVEL.manualTicks, featureLevel));
+  const refusal = recordRefusal();
+  if (refusal !== undefined) return failed(ErrorCode.POLICY_VIOLATION, refusal);
+  const errorCode = await runSchedule(log, id, lastOffset, schedules);
+  const known = log.jobs.schedules.byId.get(id);
+  if (known === undefined) return failed(ErrorCode.RESOURCE_NOT_FOUND);
+  return errorCode === ErrorCode.NONE ? described(log, [known]) : failed(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+}
+
 function contentProblem(definition: ScheduleDefinition): string | undefined {
   const hasDelay = definition.headers.some(({ key }) => key === RUN_AT_HEADER);
   return hasDelay ? `A schedule cannot have the header ${RUN_AT_HEADER}` : sizeProblem(definition);
@@ -103,15 +130,19 @@ function contentProblem(definition: ScheduleDefinition): string | undefined {
 function described({ jobs }: Partition, schedules: readonly Schedule[]): SchedulesResponse {
   return {
     errorCode: ErrorCode.NONE,
-    schedules: schedules.map(({ definition: { id, everyMs, cron, timeZone }, nextMs, lastOffset }) => ({
-      id,
-      everyMs,
-      cron,
-      timeZone,
-      nextMs: nextMs === NEVER ? -1 : nextMs,
-      lastOffset,
-      isWaiting: jobs.progress.isWaiting(lastOffset),
-    })),
+    schedules: schedules.map(
+      ({ definition: { id, everyMs, cron, timeZone, headers }, nextMs, lastOffset, lastTickMs }) => ({
+        id,
+        everyMs,
+        cron,
+        timeZone,
+        nextMs: nextMs === NEVER ? -1 : nextMs,
+        lastOffset,
+        isWaiting: jobs.progress.isWaiting(lastOffset),
+        lastTickMs: lastTickMs ?? -1,
+        priority: priorityIn(headers),
+      }),
+    ),
   };
 }
 

@@ -70,7 +70,9 @@ async function idsThroughFailovers(seed: number): Promise<void> {
 async function lateBatchWithTakenId(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const stage = await QueueStage.form(cluster);
-  const jobIds = encodeIdClaims([{ index: 0, hash: Buffer.alloc(12), runAtMs: undefined, windowMs: 0 }]);
+  const jobIds = encodeIdClaims([
+    { index: 0, hash: Buffer.alloc(12), runAtMs: undefined, windowMs: 0, replaces: false },
+  ]);
   const send = async (producerId: number): Promise<number | undefined> => {
     const job = { timestamp: cluster.time.wallMs() };
     const records = encodeRecordBatch([job, job], { producerId, producerEpoch: 0, baseSequence: 0 });

@@ -20,3 +20,13 @@ export function clustersOf(ranges: Iterable<OffsetRange>, countMax = Number.POSI
   }
   return clusters;
 }
+
+/** The first `count` offsets of ascending ranges. */
+export function* firstOffsets(ranges: Iterable<OffsetRange>, count: number): Generator<OffsetRange> {
+  let left = count;
+  for (const { from, to } of ranges) {
+    yield { from, to: Math.min(to, from + left) };
+    left -= to - from;
+    if (left <= 0) return;
+  }
+}

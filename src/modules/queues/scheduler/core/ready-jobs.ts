@@ -1,14 +1,14 @@
 /**
- * The jobs that are due and have not started. Those that a fetch may take are in one of three queues, by their origin.
+ * The jobs that are due and have not started. Those that a fetch may take are in lanes.
  *
  * In an ordered group, one job holds each key, from the moment it is ready until it has ended. The key's other jobs are
  * blocked, and the one with the lowest offset follows.
  */
 import TinyQueue from 'tinyqueue';
-import { OffsetRanges, sizeOf, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, type OffsetsView, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
 import { assert, violated } from '../../../../std/assert.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
-import { ORIGINS, type Origin } from './types.ts';
+import { type Lane, Lanes, type Origin } from './lanes.ts';
 
 interface KeyQueue {
   readonly key: string;
@@ -26,32 +26,15 @@ export interface BusiestKey {
   readonly blockedCount: number;
 }
 
-export type OffsetsView<Value> = Pick<OffsetRanges<Value>, 'size' | 'first' | 'all' | 'firstFrom' | 'overlaps'>;
-
 export class ReadyJobs {
-  /** The value is the number of deliveries so far. */
-  readonly #queues: Record<Origin, OffsetRanges<0>> = {
-    block: new OffsetRanges(),
-    log: new OffsetRanges(),
-    immediate: new OffsetRanges(),
-  };
-  readonly #blocked = new OffsetRanges<Origin>();
+  readonly lanes = new Lanes();
+  readonly #blocked = new OffsetRanges<Lane>();
   readonly #keys = new Map<string, KeyQueue>();
   readonly #holders = new OffsetRanges<KeyQueue>();
-  #turns: readonly Origin[] = ORIGINS;
 
-  get queues(): Readonly<Record<Origin, OffsetsView<0>>> {
-    return this.#queues;
-  }
-
-  /** The jobs that wait for their keys, each with the queue that it will enter. */
-  get blocked(): OffsetsView<Origin> {
+  /** The jobs that wait for their keys, each with the lane that it will enter. */
+  get blocked(): OffsetsView<Lane> {
     return this.#blocked;
-  }
-
-  /** The order in which a fetch takes from the queues. The one that was served last comes last. */
-  get turns(): readonly Origin[] {
-    return this.#turns;
   }
 
   /** The key with the most blocked jobs. */
@@ -65,7 +48,7 @@ export class ReadyJobs {
   }
 
   overlaps(range: OffsetRange): boolean {
-    return this.#blocked.overlaps(range) || ORIGINS.some((origin) => this.#queues[origin].overlaps(range));
+    return this.#blocked.overlaps(range) || this.lanes.find(range) !== undefined;
   }
 
   /** The next blocked jobs of the key that this job holds, as far as they are below `to` and have the same origin. */
@@ -74,32 +57,27 @@ export class ReadyJobs {
     const next: number[] = [];
     while (blocked?.length && blocked.peek()! < to && next.length < countMax) next.push(blocked.pop()!);
     for (const each of next) blocked!.push(each);
-    return next.filter((each) => this.#blocked.within(spanOf(each))[0]?.value === origin);
+    return next.filter((each) => this.#blocked.at(each)?.origin === origin);
   }
 
-  addUnordered(range: OffsetRange, origin: Origin): void {
+  addUnordered(range: OffsetRange, lane: Lane): void {
     this.#assertNew(range);
-    this.#queues[origin].set(range, 0);
+    this.lanes.add(range, lane);
   }
 
   /** The job goes ahead of a later one of its key that no member has taken yet. */
-  add(offset: number, key: string, origin: Origin): void {
+  add(offset: number, key: string, lane: Lane): void {
     this.#assertNew(spanOf(offset));
     const queue = this.#queueOf(key);
     if (offset < queue.holder) this.#takeKeyBack(queue);
-    if (queue.holderCount === 0) this.#makeReady(queue, offset, origin);
-    else this.#block(queue, offset, origin);
+    if (queue.holderCount === 0) this.#makeReady(queue, offset, lane);
+    else this.#block(queue, offset, lane);
   }
 
   /** For a job that an earlier leader has delivered. */
   addStarted(offset: number, key: string): void {
     this.#assertNew(spanOf(offset));
     this.#hold(this.#queueOf(key), offset);
-  }
-
-  take(range: OffsetRange, origin: Origin): void {
-    assert(sizeOf(this.#queues[origin].take(range)) === sizeOf([range]), 'A fetch took a job that was not ready');
-    if (this.#turns.at(-1) !== origin) this.#turns = [...this.#turns.filter((each) => each !== origin), origin];
   }
 
   /** Passes on the keys of jobs that have ended. */
@@ -114,7 +92,8 @@ export class ReadyJobs {
 
   /** A deleted job keeps its key until it has ended, because it may be running. */
   dropBelow(offset: number): void {
-    for (const offsets of [...Object.values(this.#queues), this.#blocked]) offsets.take({ from: 0, to: offset });
+    this.lanes.remove({ from: 0, to: offset });
+    this.#blocked.take({ from: 0, to: offset });
   }
 
   #assertNew(range: OffsetRange): void {
@@ -131,12 +110,12 @@ export class ReadyJobs {
   /** Blocks the key's holder again, if no member has taken it. */
   #takeKeyBack(queue: KeyQueue): void {
     const holder = spanOf(queue.holder);
-    const origin = ORIGINS.find((each) => this.#queues[each].overlaps(holder));
-    if (origin === undefined) return;
-    this.#queues[origin].take(holder);
+    const lane = this.lanes.find(holder);
+    if (lane === undefined) return;
+    this.lanes.remove(holder);
     this.#holders.take(holder);
     queue.holderCount--;
-    this.#block(queue, queue.holder, origin);
+    this.#block(queue, queue.holder, lane);
   }
 
   #passOn(queue: KeyQueue): void {
@@ -147,10 +126,10 @@ export class ReadyJobs {
     this.#keys.delete(queue.key);
   }
 
-  #makeReady(queue: KeyQueue, offset: number, origin: Origin): void {
+  #makeReady(queue: KeyQueue, offset: number, lane: Lane): void {
     assert(queue.holderCount === 0, 'A job became ready while another one held its key');
     this.#hold(queue, offset);
-    this.#queues[origin].set(spanOf(offset), 0);
+    this.lanes.add(spanOf(offset), lane);
   }
 
   #hold(queue: KeyQueue, offset: number): void {
@@ -159,9 +138,9 @@ export class ReadyJobs {
     this.#holders.set(spanOf(offset), queue);
   }
 
-  #block(queue: KeyQueue, offset: number, origin: Origin): void {
+  #block(queue: KeyQueue, offset: number, lane: Lane): void {
     queue.blocked ??= new TinyQueue();
     queue.blocked.push(offset);
-    this.#blocked.set(spanOf(offset), origin);
+    this.#blocked.set(spanOf(offset), lane);
   }
 }

@@ -1,13 +1,16 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { KindNotes } from '../../../../broker/partition/jobs/kind-notes.ts';
 import { OffsetRanges, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
 import { NO_DETAILS } from '../../../../broker/partition/shares/settlement.ts';
 import { ShareState } from '../../../../broker/partition/shares/share-state.ts';
+import { KIND, PRIORITIES, type Priority } from '../../../../kafka-protocol/job-kinds.ts';
 import { assert, InvariantError } from '../../../../std/assert.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
 import { SeededRandom } from '../../../../std/seeded-random.ts';
-import { NEARLY_DUE_MAX, SchedulerCore } from './scheduler-core.ts';
-import type { Job, Origin, SchedulerEffect, SchedulerEvent } from './types.ts';
+import { type Lane, PASSES_PER_TURN } from './lanes.ts';
+import { NEARLY_DUE_MAX, RUNS_MAX, SchedulerCore } from './scheduler-core.ts';
+import type { Job, SchedulerEffect, SchedulerEvent } from './types.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -16,11 +19,25 @@ interface ModelJob extends Job {
   /** For a job without a delay, the time of its arrival. */
   readonly dueMs: number;
   readonly addedMs: number;
-  state: 'new' | 'running' | 'done' | 'gap' | 'tooLate';
+  state: 'new' | 'running' | 'done' | 'gap' | 'tooLate' | 'cancelled';
   /** It was dead, and has been retried. */
   isRevived?: true;
 }
 
+interface NewJob {
+  readonly key?: string | undefined;
+  readonly delayMs?: number | undefined;
+  readonly priority?: Priority;
+  readonly isTick?: boolean;
+  readonly isGap?: boolean;
+}
+
+const kindsOf = ({ key, runAtMs, priority, isTick, state }: ModelJob) =>
+  KIND[priority] |
+  (key === undefined ? KIND.keyless : KIND.keyed) |
+  (runAtMs === undefined ? 0 : KIND.timed) |
+  (isTick ? KIND.tick : 0) |
+  (state === 'gap' ? KIND.unknown : 0);
 const offsetsOf = (ranges: readonly OffsetRange[]) =>
   ranges.flatMap(({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at));
 
@@ -28,7 +45,10 @@ const offsetsOf = (ranges: readonly OffsetRange[]) =>
 class World {
   readonly jobs: ModelJob[] = [];
   readonly state = new ShareState(1, 0);
+  readonly notes = new KindNotes();
+  readonly cancelled = new OffsetRanges<true>();
   readonly mismatches: number[] = [];
+  readCount = 0;
   readonly random: SeededRandom;
   readonly options;
   core!: SchedulerCore;
@@ -48,28 +68,42 @@ class World {
     blockedMax = 1_000,
     jobsPerBlock = 8,
     delayMaxMs = Infinity,
+    hasNotes = false,
   } = {}) {
     this.random = new SeededRandom(seed);
-    this.options = { isOrdered, lookahead, blockedMax, jobsPerBlock, delayMaxMs };
+    this.options = { isOrdered, lookahead, blockedMax, jobsPerBlock, delayMaxMs, hasNotes };
     this.failOver();
   }
 
-  add(
-    count: number,
-    make: (at: number) => { key?: string | undefined; delayMs?: number | undefined; isGap?: boolean },
-  ) {
+  add(count: number, make: (at: number) => NewJob) {
     for (let at = 0; at < count; at++) {
-      const { key, delayMs, isGap } = make(at);
+      const { key, delayMs, isGap, priority = 'normal', isTick = false } = make(at);
       this.jobs.push({
         offset: this.jobs.length,
         key: this.options.isOrdered ? key : undefined,
         runAtMs: delayMs === undefined ? undefined : this.nowMs + delayMs,
+        priority,
+        isTick: isTick && delayMs === undefined,
         dueMs: this.nowMs + (delayMs ?? 0),
         addedMs: this.nowMs,
         state: isGap ? 'gap' : 'new',
       });
     }
+    const kinds = this.jobs.slice(-count).reduce((all, job) => all | kindsOf(job), 0);
+    if (this.options.hasNotes) this.notes.add({ from: this.jobs.length - count, to: this.jobs.length, kinds });
     this.#step({ kind: 'tick' });
+  }
+
+  cancel(chance: number) {
+    for (const job of this.#present.filter(({ state }) => state === 'new' && this.random.chance(chance))) {
+      job.state = 'cancelled';
+      this.cancelled.set(spanOf(job.offset), true);
+      this.state.noteCancelled(job.offset, job.runAtMs);
+    }
+  }
+
+  get scheduledCount(): number {
+    return this.core.scheduledCount(this.nowMs, this.cancelled, this.state.cancelledInBlocks.size);
   }
 
   /** The core gets a tick only if it has asked for one. */
@@ -82,11 +116,18 @@ class World {
 
   fetch(count: number): number[] {
     const taken: number[] = [];
-    for (const origin of this.core.turns) {
-      for (const offset of offsetsOf(this.core.ready.queues[origin].all).slice(0, count - taken.length)) {
+    for (const { lane, countMax } of this.core.turns) {
+      const takenMax = Math.min(count, taken.length + countMax);
+      for (const offset of offsetsOf(lane.offsets.all)) {
+        if (taken.length >= takenMax) break;
         const job = this.jobs[offset]!;
+        assert(job.priority === lane.priority, `Job ${offset} is in the wrong lane`);
+        this.take(offset, lane);
+        if (job.state === 'cancelled') {
+          this.#pending.push({ kind: 'skip', ranges: [spanOf(offset)] });
+          continue;
+        }
         assert(this.#mayStart(job), `The model does not let job ${offset} start`);
-        this.take(offset, origin);
         job.state = 'running';
         this.#settle(spanOf(offset), 'leased');
         taken.push(offset);
@@ -96,8 +137,8 @@ class World {
     return taken;
   }
 
-  take(offset: number, origin: Origin) {
-    this.#step({ kind: 'taken', range: spanOf(offset), origin });
+  take(offset: number, lane: Lane) {
+    this.core.take(spanOf(offset), lane);
   }
 
   finish(chance = 1) {
@@ -136,7 +177,7 @@ class World {
   /** Runs what the core offers, one fetch at a time, until it offers nothing. */
   drain(): number[] {
     const started: number[] = [];
-    for (let before = -1; before < started.length;) {
+    for (let before = -1; before < started.length || this.#pending.some(({ kind }) => kind === 'skip');) {
       before = started.length;
       this.finish();
       this.respond();
@@ -204,13 +245,16 @@ class World {
       runAtMaxMs: nowMs + this.options.delayMaxMs,
       monotonicMs: nowMs,
       hasRoomForCopies: true,
+      notes: this.notes,
+      cancelled: this.cancelled,
+      bytesPerJob: 100,
     })) {
       if (effect.kind === 'setTimer') this.#timerMs = Math.min(this.#timerMs, nowMs + Math.min(effect.inMs, 1_000));
       else if (effect.kind === 'reportMismatch') this.mismatches.push(effect.found - effect.block.count);
       else if (effect.kind === 'reject') this.#reject(effect.ranges);
       else if (effect.kind === 'admit')
         for (const offset of offsetsOf(effect.ranges))
-          assert(this.jobs[offset]!.state === 'new', `Job ${offset} returns`);
+          assert(['new', 'cancelled'].includes(this.jobs[offset]!.state), `Job ${offset} returns`);
       else if (effect.kind !== 'skipRetries') this.#pending.push(effect);
       if (effect.kind === 'reschedule') this.#proposedAtStart = logStartOffset;
     }
@@ -220,7 +264,10 @@ class World {
   #reject(ranges: readonly OffsetRange[]) {
     for (const offset of offsetsOf(ranges)) {
       const job = this.jobs[offset]!;
-      assert(job.state === 'new' && job.runAtMs! - job.addedMs > this.options.delayMaxMs, `Job ${offset} is given up`);
+      assert(
+        ['new', 'cancelled'].includes(job.state) && job.runAtMs! - job.addedMs > this.options.delayMaxMs,
+        `Job ${offset} is given up`,
+      );
       job.state = 'tooLate';
       this.#settle(spanOf(offset), 'accepted');
     }
@@ -229,10 +276,15 @@ class World {
   /** Each limit can be exceeded by the reads and promotions that were under way, and by the jobs that were nearly due. */
   #checkMemory() {
     const { lookahead, blockedMax, isOrdered } = this.options;
-    const { ready, nearlyDueCount } = this.core;
-    const held = [...Object.values(ready.queues), ready.blocked].reduce((sum, { size }) => sum + size, nearlyDueCount);
+    const { ready, backlog, nearlyDueCount } = this.core;
+    // With notes the core goes past jobs without keys, and those cost memory only as runs.
+    const costs = (offset: number) => !this.options.hasNotes || this.jobs[offset]!.key !== undefined;
+    const readyCount = ready.lanes.all.flatMap(({ offsets }) => offsetsOf(offsets.all)).filter(costs).length;
+    const held = readyCount + ready.blocked.size + nearlyDueCount;
     const heldMax = (NEARLY_DUE_MAX + 6) * lookahead + (isOrdered ? blockedMax : 0) + this.#inheritedCount;
     assert(held <= heldMax, `The core holds ${held} jobs, and may hold ${heldMax}`);
+    const runs = ready.lanes.rangeCount + backlog.rangeCount;
+    assert(runs <= heldMax + RUNS_MAX * lookahead, `The core has ${runs} runs`);
     const reads = this.#pending.filter(({ kind }) => kind.startsWith('read'));
     assert(reads.length <= 24, `The core has ${reads.length} reads in flight`);
   }
@@ -263,18 +315,20 @@ class World {
     }
     if (effect.kind === 'reschedule') {
       const isApplied = this.#proposedAtStart === this.logStartOffset;
-      if (isApplied) this.state.reschedule(effect.change, 0);
+      if (isApplied) this.state.reschedule(effect.change, 0, this.cancelled);
       return { kind: 'didReschedule', isApplied };
     }
-    if (effect.kind === 'skip') for (const range of effect.ranges) this.#settle(range, 'skipped');
-    return undefined;
+    if (effect.kind !== 'skip') return undefined;
+    for (const range of effect.ranges) this.#settle(range, 'skipped');
+    return { kind: 'ended', ranges: effect.ranges };
   }
 
   #read(ranges: readonly OffsetRange[]): Job[] {
+    this.readCount += offsetsOf(ranges).length;
     return offsetsOf(ranges)
       .map((offset) => this.jobs[offset]!)
       .filter(({ offset, state }) => offset >= this.logStartOffset && state !== 'gap')
-      .map(({ offset, runAtMs, key }) => ({ offset, runAtMs, key }));
+      .map(({ offset, runAtMs, key, priority, isTick }) => ({ offset, runAtMs, key, priority, isTick }));
   }
 
   #settle(range: OffsetRange, outcome: 'leased' | 'accepted' | 'skipped') {
@@ -283,7 +337,7 @@ class World {
 }
 
 const anyJob =
-  ({ random }: World) =>
+  ({ random, options }: World) =>
   () => ({
     key: random.pick([undefined, 'hot', `${random.below(5)}`, `${random.below(1_000)}`]),
     delayMs: random.pick([
@@ -295,6 +349,8 @@ const anyJob =
       random.below(9_000),
       random.below(DAY_MS),
     ]),
+    priority: options.hasNotes ? random.pick(PRIORITIES) : 'normal',
+    isTick: random.chance(0.05),
     isGap: random.chance(0.05),
   });
 const anyOptions = fc.record({
@@ -303,10 +359,17 @@ const anyOptions = fc.record({
   lookahead: fc.constantFrom(1, 4, 50),
   blockedMax: fc.constantFrom(3, 1_000),
   jobsPerBlock: fc.constantFrom(2, 16, 4_096),
+  hasNotes: fc.boolean(),
 });
 const ACTIONS: ((world: World, n: number) => unknown)[] = [
   (world, n) => world.add(1 + n, anyJob(world)),
   (world, n) => world.add(n < 2 ? 100 : 1, (at) => ({ key: `${n} ${at}`, delayMs: n % 2 ? 1_000 : -1 })),
+  (world, n) => {
+    const priority = world.options.hasNotes ? PRIORITIES[n % 3]! : 'normal';
+    if (n < 6)
+      for (const count of [70, 70]) world.add(count, (at) => ({ priority, key: n < 3 ? `${at % 7}` : undefined }));
+  },
+  (world, n) => n < 8 && world.cancel(n / 30),
   (world, n) => world.respond(1 + (n % 3)),
   (world, n) => world.respond(10 * n),
   (world, n) => world.fetch(1 + n),
@@ -339,11 +402,10 @@ test('the core starts the same jobs as a model that keeps all of them in memory,
     for (const [action, n] of steps) ACTIONS[action]!(world, n);
     expectAllDueToRun(world);
     for (const { offset, runAtMs, state } of world.jobs.slice(world.logStartOffset))
-      if (state !== 'gap')
+      if (state !== 'gap' && state !== 'cancelled')
         expect(world.state.isFinished(offset, runAtMs)).toBe(state === 'done' || state === 'tooLate');
     const waiting = world.jobs.slice(world.logStartOffset).filter(({ state }) => state === 'new');
-    if (world.core.nextOffset === world.jobs.length)
-      expect(world.core.scheduledCount(world.nowMs)).toBe(waiting.length);
+    if (world.core.nextOffset === world.jobs.length) expect(world.scheduledCount).toBe(waiting.length);
     world.wait(DAY_MS);
     expectAllDueToRun(world);
     expect(world.state.startOffset).toBe(world.jobs.length);
@@ -377,6 +439,54 @@ test('jobs of one kind that arrive without end do not starve a job of another ki
   await fc.assert(property, { numRuns: 100 });
 });
 
+const BACKLOGS = [false, true].flatMap((isOrdered) => [false, true].map((failsOver) => ({ isOrdered, failsOver })));
+
+test.each(BACKLOGS)(
+  'urgent jobs, due ones and ticks pass a backlog that is not read: %o',
+  ({ isOrdered, failsOver }) => {
+    const world = new World({ isOrdered, lookahead: 10, hasNotes: true });
+    world.add(1_000, (at) => ({ key: `${at}` }));
+    world.add(3, (at) => [{ delayMs: 5_000 }, { isTick: true }, { priority: 'high' as const }][at]!);
+    world.respond();
+    if (failsOver) world.failOver();
+    world.wait(5_000);
+    const started = Array.from({ length: 4 }, () => {
+      world.respond();
+      return world.fetch(1)[0];
+    });
+    expect(started).toEqual([1_002, 1_000, 1_001, 0]);
+    expect(world.readCount).toBeLessThan(100);
+    expectAllDueToRun(world);
+  },
+);
+
+test('an urgent job stays behind the backlog of an ordered group if it has a key', () => {
+  const world = new World({ isOrdered: true, lookahead: 10, hasNotes: true });
+  world.add(200, (at) => ({ key: `${at}` }));
+  world.add(1, () => ({ key: '199', priority: 'high' }));
+  expect(world.drain().slice(-2)).toEqual([199, 200]);
+});
+
+test.each([undefined, 5_000])('each priority leaves the lower ones a share, with the delay %s', (delayMs) => {
+  const world = new World({ lookahead: 10, jobsPerBlock: 100, hasNotes: true });
+  for (const priority of PRIORITIES.toReversed()) world.add(200, () => ({ priority, delayMs }));
+  world.respond();
+  world.wait(5_000);
+  world.respond();
+  const started = Array.from({ length: 10 * (PASSES_PER_TURN + 2) }, () => world.jobs[world.fetch(1)[0]!]!.priority);
+  expect(PRIORITIES.map((priority) => started.filter((each) => each === priority).length)).toEqual([150, 10, 10]);
+});
+
+test('beyond its limit on runs, the core says so and goes on as the backlog shrinks', () => {
+  const world = new World({ lookahead: 10, hasNotes: true });
+  world.add(400, (at) => ({ priority: at % 2 ? 'low' : 'normal' }));
+  world.add(1, () => ({ priority: 'high' }));
+  world.respond();
+  expect(world.core.isOutOfRuns).toBe(true);
+  expectAllDueToRun(world);
+  expect(world.core.isOutOfRuns).toBe(false);
+});
+
 test('a backlog of due jobs and a backlog of ordinary ones take turns', () => {
   const world = new World({ lookahead: 10 });
   world.add(100, () => ({ delayMs: 5_000 }));
@@ -406,9 +516,9 @@ test('an overdue job that waits for an earlier one in a block is not counted as 
   world.wait(4_000);
   world.add(3, () => ({ delayMs: 1_500 }));
   world.respond();
-  expect(world.core.scheduledCount(world.nowMs)).toBe(4);
+  expect(world.scheduledCount).toBe(4);
   world.wait(2_000);
-  expect([world.core.nearlyDueCount, world.core.scheduledCount(world.nowMs)]).toEqual([3, 0]);
+  expect([world.core.nearlyDueCount, world.scheduledCount]).toEqual([3, 0]);
 });
 
 test.each([-500, 1_000, 3_000])('without a worker, ordered jobs with a delay of %i ms stay in the log', (delayMs) => {
@@ -418,8 +528,8 @@ test.each([-500, 1_000, 3_000])('without a worker, ordered jobs with a delay of 
     world.respond();
     world.wait(500);
   }
-  const { queues } = world.core.ready;
-  expect(queues.log.size + queues.block.size + world.core.nearlyDueCount).toBeLessThanOrEqual(70);
+  const { lanes } = world.core.ready;
+  expect(lanes.sizeOf('log') + lanes.sizeOf('block') + world.core.nearlyDueCount).toBeLessThanOrEqual(70);
   expectAllDueToRun(world);
 });
 
@@ -489,15 +599,16 @@ test('the core stops at a job that is taken twice, or read twice', () => {
   world.add(1, () => ({}));
   world.respond();
   world.fetch(1);
-  expect(() => world.take(0, 'immediate')).toThrow(InvariantError);
+  expect(() => world.take(0, world.core.ready.lanes.of('normal', 'immediate'))).toThrow(InvariantError);
   const core = new SchedulerCore(
     { hasDelays: false, isOrdered: true, jobsPerBlock: 8, dueMsOf: ({ runAtMs }) => runAtMs },
     { nextOffset: 0, blocks: [], started: [], unstarted: [] },
   );
   const offsets = { logStartOffset: 0, localStartOffset: 0, endOffset: 2, runAtMaxMs: Infinity };
-  const situation = { ...offsets, nowMs: 0, monotonicMs: 0, lookahead: 9, blockedMax: 9, hasRoomForCopies: true };
+  const limits = { lookahead: 9, blockedMax: 9, hasRoomForCopies: true, bytesPerJob: 1 };
+  const situation = { ...offsets, ...limits, nowMs: 0, monotonicMs: 0, notes: world.notes, cancelled: world.cancelled };
   expect(core.step({ kind: 'start' }, situation)).toEqual([{ kind: 'readNew', range: { from: 0, to: 2 }, jobsMax: 9 }]);
-  const job = { offset: 0, runAtMs: undefined, key: 'key' };
+  const job = { offset: 0, runAtMs: undefined, key: 'key', priority: 'normal', isTick: false } as const;
   const records = { jobs: [job, job], to: 2, sizeBytes: 0 };
   expect(() => core.step({ kind: 'didReadNew', records }, situation)).toThrow(InvariantError);
 });

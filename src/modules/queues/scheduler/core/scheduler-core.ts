@@ -1,20 +1,25 @@
 /**
- * Decides when each job of a group with delays or order by key may be delivered. It does no I/O and reads no clock:
- * `step` takes an event and returns effects.
+ * Decides when each job of a group with delays, priorities or order by key may be delivered. It does no I/O and reads no
+ * clock: `step` takes an event and returns effects.
  *
  *     log ─┬─────────────────────────────┬─► blocked by its key ─► ready
  *          └─► in a block ─► nearly due ─┘
  *
  * Only the blocks are stored. To the replicated state the others are just unfinished, so a new leader reads them again.
  */
+
 import TinyQueue from 'tinyqueue';
 import type { DelayBlock, DelayedJob } from '../../../../broker/partition/shares/delay-block.ts';
-import { OffsetRanges, sizeOf, spansOf } from '../../../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, type OffsetsView, sizeOf, spansOf } from '../../../../broker/partition/shares/offset-ranges.ts';
 import { assert, unreachable } from '../../../../std/assert.ts';
+import { entryOf } from '../../../../std/entry-of.ts';
 import { contains, type OffsetRange } from '../../../../std/offset-range.ts';
+import { Backlog } from './backlog.ts';
 import { READS_AT_ONCE } from './clusters.ts';
 import { type BlockChange, DelayBlocks, isExplained } from './delay-blocks.ts';
 import { DueOrder, isDelayed } from './due-order.ts';
+import type { Lane, Origin, Turn } from './lanes.ts';
+import { type PlainStretch, plainStretchOf } from './plain-stretch.ts';
 import { ReadyJobs } from './ready-jobs.ts';
 import { Takeover } from './takeover.ts';
 import type {
@@ -23,7 +28,6 @@ import type {
   Job,
   JobsRead,
   NewRecords,
-  Origin,
   SchedulerEffect,
   SchedulerEvent,
   SchedulerOptions,
@@ -40,13 +44,16 @@ const INDEX_AHEAD_MS = 60_000;
 const SORTING_MS_MAX = 2000;
 /** The limit on nearly due jobs, in multiples of the lookahead. */
 export const NEARLY_DUE_MAX = 5;
+/** The limit on the runs of neighbouring jobs that the leader remembers, in multiples of the lookahead. */
+export const RUNS_MAX = 10;
+const REREADING_BYTES = 4 * 2 ** 20;
 const JOBS_IN_A_READ = { min: 64, max: 4096 };
 const JOBS_IN_A_PROMOTION_MAX = 1000;
 
 type DelayedOrigin = Exclude<Origin, 'immediate'>;
 type NearlyDueJob = Job & DelayedJob & { readonly origin: DelayedOrigin };
-/** New records that have been read, at `readMs`, and are neither deferred nor admitted yet. */
-type Arrival = NewRecords & { readonly readMs: number };
+/** New records that have been read or passed, at `readMs`, and are neither deferred nor admitted yet. */
+type Arrival = NewRecords & { readonly readMs: number; readonly stretch?: PlainStretch };
 type PendingChange = { readonly planned: BlockChange } & (
   | { readonly kind: 'correction' | 'promotion' }
   /** The rest of the arrival is admitted once its other jobs are in the blocks. */
@@ -60,7 +67,10 @@ export class SchedulerCore {
   readonly #nearlyDue: TinyQueue<NearlyDueJob>;
   readonly #ready = new ReadyJobs();
   readonly #takeover: Takeover;
+  readonly #backlog = new Backlog();
   #nextOffset: number;
+  /** No job from this offset on has been admitted. */
+  #admittedTo = 0;
   #logStartOffset = 0;
   /** An ordered group with delays needs the time before its takeover, and then sorts until `#sortingUntilMs`. */
   #phase: 'created' | 'awaitingTime' | 'sorting' | 'running' = 'created';
@@ -68,6 +78,8 @@ export class SchedulerCore {
   #dueSinceMs: number | undefined;
 
   #arrival: Arrival | 'reading' | 'deferring' | undefined;
+  /** There was no room when the arrival's read began. */
+  #isArrivalAhead = false;
   /** The reads of promoted jobs, each with its jobs in the order of their times. */
   readonly #promotedReads = new Map<JobsRead, readonly DelayedJob[]>();
   /** A block's records are kept until no change is in flight, because they may call for a correction. */
@@ -88,13 +100,22 @@ export class SchedulerCore {
     this.#nextOffset = inherited.nextOffset;
   }
 
-  get ready(): Pick<ReadyJobs, 'queues' | 'blocked' | 'busiestKey' | 'overlaps' | 'nextOfKey'> {
+  get ready(): Pick<ReadyJobs, 'lanes' | 'blocked' | 'busiestKey' | 'overlaps' | 'nextOfKey'> {
     return this.#ready;
   }
 
-  /** The queues that a fetch may take from, in that order. */
-  get turns(): readonly Origin[] {
-    return this.#phase === 'running' ? this.#ready.turns : [];
+  /** What a fetch may take, in that order. */
+  get turns(): readonly Turn[] {
+    return this.#phase === 'running' ? this.#ready.lanes.turns : [];
+  }
+
+  get backlog(): OffsetsView<true> {
+    return this.#backlog.offsets;
+  }
+
+  /** Whether jobs with a priority or a time wait in the log, because the leader remembers too many runs. */
+  get isOutOfRuns(): boolean {
+    return this.#phase === 'running' && this.#nextOffset < this.#situation.notes.markedTo && !this.#hasRoomForRuns;
   }
 
   /** No job from this offset on has been admitted or deferred. */
@@ -122,18 +143,19 @@ export class SchedulerCore {
   }
 
   /** The jobs that are known not to be due. In an ordered group, nearly due jobs can be held up beyond their time. */
-  scheduledCount(nowMs: number): number {
-    let count = this.#blocks.countAfter(nowMs);
+  scheduledCount(nowMs: number, cancelled: OffsetsView<true>, cancelledInBlocks: number): number {
+    let count = Math.max(0, this.#blocks.countAfter(nowMs) - cancelledInBlocks);
     for (const jobs of [this.#nearlyDue.data, ...this.#promotedReads.values()])
-      for (const job of jobs) if (this.#order.dueMs(job) > nowMs) count++;
+      for (const job of jobs) if (this.#order.dueMs(job) > nowMs && !cancelled.at(job.offset)) count++;
     return count;
   }
 
+  /** For a fetch. This has no effects, so that one tick after the whole fetch is enough. */
+  take(range: OffsetRange, lane: Lane): void {
+    this.#ready.lanes.take(range, lane);
+  }
+
   step(event: SchedulerEvent, situation: Situation): readonly SchedulerEffect[] {
-    if (event.kind === 'taken') {
-      this.#ready.take(event.range, event.origin);
-      return [];
-    }
     this.#situation = situation;
     this.#effects = [];
     this.#moveLogStart(situation.logStartOffset);
@@ -165,15 +187,53 @@ export class SchedulerCore {
     return this.#situation.blockedMax - this.#ready.blocked.size;
   }
 
+  /** Whether members may soon need more new jobs. While none is ready, the reads go on in search of a free key. */
+  get #hasRoom(): boolean {
+    const { lookahead } = this.#situation;
+    const { lanes, blocked } = this.#ready;
+    if (this.#nearlyDue.length >= NEARLY_DUE_MAX * lookahead || this.#roomForBlocked <= 0) return false;
+    const size = lanes.sizeOf('log') + lanes.sizeOf('immediate');
+    return size === 0 || size + blocked.size < lookahead;
+  }
+
+  /** Jobs with a time that are read again have the origin `block`. */
+  get #hasRoomForBacklog(): boolean {
+    return this.#hasRoom && this.#ready.lanes.sizeOf('block') < this.#situation.lookahead;
+  }
+
+  /** A job that goes ahead splits the offsets that it passes, here and in the replicated state. */
+  get #hasRoomForRuns(): boolean {
+    return this.#ready.lanes.rangeCount + this.#backlog.offsets.rangeCount < RUNS_MAX * this.#situation.lookahead;
+  }
+
+  /** Whether the rest of the log may have a job that is to pass those that wait. */
+  get #looksAhead(): boolean {
+    const { notes, lookahead } = this.#situation;
+    const isWorthwhile = this.#nextOffset < notes.markedTo || this.#ready.lanes.has('low');
+    return isWorthwhile && this.#nearlyDue.length < NEARLY_DUE_MAX * lookahead && this.#hasRoomForRuns;
+  }
+
+  get #jobsInARead(): number {
+    const { lookahead, blockedMax } = this.#situation;
+    return Math.min(Math.max(this.#roomForBlocked, JOBS_IN_A_READ.min), JOBS_IN_A_READ.max, lookahead, blockedMax);
+  }
+
+  /** None of the jobs is delivered before all of them are read. */
+  get #jobsInARereading(): number {
+    const { lookahead, bytesPerJob } = this.#situation;
+    return Math.min(lookahead, Math.ceil(REREADING_BYTES / bytesPerJob));
+  }
+
   #moveLogStart(to: number): void {
     if (to === this.#logStartOffset) return;
     assert(to > this.#logStartOffset, 'The log start has moved back');
     this.#logStartOffset = to;
     this.#ready.dropBelow(to);
+    this.#backlog.dropBelow(to);
     this.#blocks.moveLogStart(to);
   }
 
-  #handle(event: Exclude<SchedulerEvent, { kind: 'taken' }>): void {
+  #handle(event: SchedulerEvent): void {
     switch (event.kind) {
       case 'start':
         assert(this.#phase === 'created', 'A scheduler was started twice');
@@ -221,14 +281,16 @@ export class SchedulerCore {
     this.#placeArrival();
     this.#passDue();
     if (this.#takeover.isDone || !this.#options.isOrdered) {
+      this.#readBacklog();
       this.#promote();
       this.#readBlocks();
       this.#readNew();
     }
     if (this.#phase === 'sorting' && (this.firstDeferredMs > nowMs || monotonicMs >= this.#sortingUntilMs))
       this.#phase = 'running';
-    const { block, log } = this.#ready.queues;
-    this.#dueSinceMs = block.size + log.size === 0 ? undefined : (this.#dueSinceMs ?? monotonicMs);
+    const { lanes } = this.#ready;
+    this.#dueSinceMs =
+      lanes.sizeOf('block') + lanes.sizeOf('log') === 0 ? undefined : (this.#dueSinceMs ?? monotonicMs);
     this.#setTimer();
   }
 
@@ -236,9 +298,41 @@ export class SchedulerCore {
     const { removed } = this.#takeover;
     if (removed.length > 0) this.#emit({ kind: 'skipRetries', ranges: removed });
     for (const tier of this.#tiers) {
-      const read = this.#takeover.nextRead(tier);
+      this.#passInherited(tier);
+      const read = this.#takeover.nextRead(tier, this.#jobsInARereading);
       if (read !== undefined) this.#emit({ kind: 'readJobs', read });
     }
+  }
+
+  /** An earlier leader may have passed a long backlog. */
+  #passInherited(tier: OffsetRange): void {
+    for (;;) {
+      const range = this.#takeover.nextUnstarted(tier);
+      const stretch = range && this.#isInheritedAhead(range.from) ? this.#plainStretchIn(range) : undefined;
+      if (stretch === undefined) return;
+      this.#takeover.passOver(stretch);
+      this.#admitStretch(stretch);
+    }
+  }
+
+  /** A retried job must not stay behind a later one of its key that is in memory already. */
+  #isInheritedAhead(offset: number): boolean {
+    if (this.#options.isOrdered && offset < this.#admittedTo) return false;
+    return !this.#hasRoomForBacklog || this.#backlog.offsets.size > 0;
+  }
+
+  #plainStretchIn({ from, to }: OffsetRange): PlainStretch | undefined {
+    if (from < this.#logStartOffset) return undefined;
+    const note = this.#situation.notes.stretchAt(from);
+    return plainStretchOf({ ...note, to: Math.min(note.to, to) }, this.#options.isOrdered);
+  }
+
+  #admitStretch({ place, ...whole }: PlainStretch): void {
+    const range = { from: Math.max(whole.from, this.#logStartOffset), to: whole.to };
+    if (range.from >= range.to) return;
+    if (place === 'backlog') return this.#backlog.add(range);
+    this.#emit({ kind: 'admit', ranges: [range] });
+    this.#ready.addUnordered(range, this.#ready.lanes.of(place, 'immediate'));
   }
 
   #didReadJobs(read: JobsRead, jobs: readonly Job[]): void {
@@ -248,23 +342,37 @@ export class SchedulerCore {
       return;
     }
     this.#skipGaps(read.ranges, jobs);
-    if (read.purpose === 'unstarted')
-      return this.#admit(this.#takeover.didReadUnstarted(read, jobs), 'block', this.#situation.runAtMaxMs);
-    assert(this.#promotedReads.delete(read), 'Unexpected records of promoted jobs');
+    if (read.purpose === 'unstarted') {
+      const isAhead = this.#isInheritedAhead(read.ranges[0]!.from);
+      return this.#admit(this.#takeover.didReadUnstarted(read, jobs), 'block', this.#situation.runAtMaxMs, isAhead);
+    }
+    if (read.purpose === 'backlog') this.#backlog.didRead(read);
+    else assert(this.#promotedReads.delete(read), 'Unexpected records of promoted jobs');
     this.#admit(jobs, 'block');
   }
 
+  #readBacklog(): void {
+    if (this.#backlog.offsets.size === 0 || !this.#hasRoomForBacklog) return;
+    const read = this.#backlog.nextRead(Math.min(this.#jobsInARead, this.#jobsInARereading));
+    if (read !== undefined) this.#emit({ kind: 'readJobs', read });
+  }
+
   #readNew(): void {
-    const { endOffset, lookahead, blockedMax } = this.#situation;
-    if (this.#arrival !== undefined || this.#nextOffset >= endOffset) return;
-    if (this.#nearlyDue.length >= NEARLY_DUE_MAX * lookahead || this.#roomForBlocked <= 0) return;
-    // While nothing is ready, the reads go on past blocked jobs, in search of a free key.
-    const size = this.#ready.queues.log.size + this.#ready.queues.immediate.size;
-    if (size > 0 && size + this.#ready.blocked.size >= lookahead) return;
-    const room = Math.max(this.#roomForBlocked, JOBS_IN_A_READ.min);
-    const jobsMax = Math.min(room, JOBS_IN_A_READ.max, lookahead, blockedMax);
-    this.#arrival = 'reading';
-    this.#emit({ kind: 'readNew', range: { from: this.#nextOffset, to: endOffset }, jobsMax });
+    const { endOffset, nowMs, bytesPerJob } = this.#situation;
+    while (this.#arrival === undefined && this.#nextOffset < endOffset) {
+      const range = { from: this.#nextOffset, to: endOffset };
+      this.#isArrivalAhead = !this.#hasRoom || this.#backlog.offsets.size > 0;
+      if (this.#isArrivalAhead && !this.#looksAhead) return;
+      const stretch = this.#isArrivalAhead ? this.#plainStretchIn(range) : undefined;
+      if (stretch === undefined) {
+        const aheadMax = Math.min(JOBS_IN_A_READ.max, this.#situation.lookahead);
+        this.#arrival = 'reading';
+        return this.#emit({ kind: 'readNew', range, jobsMax: this.#isArrivalAhead ? aheadMax : this.#jobsInARead });
+      }
+      this.#arrival = { jobs: [], to: stretch.to, sizeBytes: sizeOf([stretch]) * bytesPerJob, readMs: nowMs, stretch };
+      this.#placeArrival();
+      this.#readBacklog();
+    }
   }
 
   /** Leaves the jobs that could not share a block with the first one to the next read. */
@@ -294,12 +402,13 @@ export class SchedulerCore {
     this.#propose({ kind: 'deferral', planned: change, arrival, rest, runAtMaxMs });
   }
 
-  #admitArrival({ jobs, to, sizeBytes }: Arrival, rest: readonly Job[], runAtMaxMs: number): void {
+  #admitArrival({ jobs, to, sizeBytes, stretch }: Arrival, rest: readonly Job[], runAtMaxMs: number): void {
     this.#blocks.didPass(rest, sizeBytes, runAtMaxMs);
-    this.#skipGaps([{ from: this.#nextOffset, to }], jobs);
+    if (stretch === undefined) this.#skipGaps([{ from: this.#nextOffset, to }], jobs);
+    else this.#admitStretch(stretch);
     this.#nextOffset = to;
     this.#arrival = undefined;
-    this.#admit(rest, 'log', runAtMaxMs);
+    this.#admit(rest, 'log', runAtMaxMs, this.#isArrivalAhead);
   }
 
   #readBlocks(): void {
@@ -352,11 +461,16 @@ export class SchedulerCore {
   }
 
   #hasRoomForPromoted(): boolean {
-    const { lookahead, hasRoomForCopies } = this.#situation;
+    const { lookahead, hasRoomForCopies, notes } = this.#situation;
     // These jobs have room of their own, or a key that fills the limit would hold up jobs from before its own.
     if (this.#roomForBlocked + lookahead <= 0) return false;
-    const { size } = this.#ready.queues.block;
-    return size === 0 || (size < lookahead && hasRoomForCopies);
+    // Promoted jobs may join the backlog. If that waits for the nearly due ones, they may wait for a promotion in turn.
+    if (this.#backlog.offsets.size > 0 && !this.#hasRoomForRuns)
+      return this.#nearlyDue.length >= NEARLY_DUE_MAX * lookahead && this.#nextDueMs() === Number.POSITIVE_INFINITY;
+    const size = this.#ready.lanes.sizeOf('block');
+    if (size === 0 || (size < lookahead && hasRoomForCopies)) return true;
+    // A block does not know its jobs' priorities. Without keys, a ready job costs no more than its offset.
+    return !this.#options.isOrdered && notes.prioritizedTo > this.#logStartOffset && this.#hasRoomForRuns;
   }
 
   /** The index has no keys, and the records are then at hand when the jobs are due. */
@@ -399,18 +513,24 @@ export class SchedulerCore {
     if (gaps.size > 0) this.#emit({ kind: 'skip', ranges: gaps.all });
   }
 
-  /** `origin` is for the jobs with a time. */
-  #admit(found: readonly Job[], origin: DelayedOrigin, runAtMaxMs = Number.POSITIVE_INFINITY): void {
+  /** `origin` is for the jobs with a time. If they are ahead of the members' needs, those with keys join the backlog. */
+  #admit(found: readonly Job[], origin: DelayedOrigin, runAtMaxMs = Number.POSITIVE_INFINITY, isAhead = false): void {
     const jobs = found.filter(({ offset }) => offset >= this.#logStartOffset);
-    if (jobs.length > 0) this.#emit({ kind: 'admit', ranges: spansOf(jobs) });
+    if (jobs.length === 0) return;
+    this.#emit({ kind: 'admit', ranges: spansOf(jobs) });
+    this.#admittedTo = Math.max(this.#admittedTo, jobs.at(-1)!.offset + 1);
+    const backlogFrom = isAhead ? 0 : this.#backlog.firstOffset;
     const immediate: Job[] = [];
     const tooLate: Job[] = [];
+    const behind: Job[] = [];
     for (const job of jobs) {
-      if (!isDelayed(job)) immediate.push(job);
-      else if (job.runAtMs > runAtMaxMs) tooLate.push(job);
-      else this.#nearlyDue.push({ offset: job.offset, runAtMs: job.runAtMs, key: job.key, origin });
+      if (isDelayed(job) && job.runAtMs > runAtMaxMs) tooLate.push(job);
+      else if (job.key !== undefined && job.offset >= backlogFrom) behind.push(job);
+      else if (isDelayed(job)) this.#nearlyDue.push({ ...job, origin });
+      else immediate.push(job);
     }
     if (tooLate.length > 0) this.#emit({ kind: 'reject', ranges: spansOf(tooLate) });
+    for (const range of spansOf(behind)) this.#backlog.add(range);
     this.#makeReady(immediate, 'immediate');
   }
 
@@ -433,8 +553,18 @@ export class SchedulerCore {
   }
 
   #makeReady(jobs: readonly Job[], origin: Origin): void {
-    for (const { offset, key } of jobs) if (key !== undefined) this.#ready.add(offset, key, origin);
-    for (const range of spansOf(jobs.filter(({ key }) => key === undefined))) this.#ready.addUnordered(range, origin);
+    if (jobs.length === 0) return;
+    const { cancelled } = this.#situation;
+    const skipped: Job[] = [];
+    const keyless = new Map<Lane, Job[]>();
+    for (const job of jobs) {
+      const lane = this.#ready.lanes.of(job.priority, job.isTick ? 'log' : origin);
+      if (cancelled.at(job.offset)) skipped.push(job);
+      else if (job.key !== undefined) this.#ready.add(job.offset, job.key, lane);
+      else entryOf(keyless, lane, () => []).push(job);
+    }
+    for (const [lane, some] of keyless) for (const range of spansOf(some)) this.#ready.addUnordered(range, lane);
+    if (skipped.length > 0) this.#emit({ kind: 'skip', ranges: spansOf(skipped) });
   }
 
   #setTimer(): void {

@@ -6,7 +6,7 @@
 import { type DelayBlock, owes } from '../../../../broker/partition/shares/delay-block.ts';
 import { OffsetRanges, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
 import { contains, type OffsetRange } from '../../../../std/offset-range.ts';
-import { clustersOf, READS_AT_ONCE } from './clusters.ts';
+import { clustersOf, firstOffsets, READS_AT_ONCE } from './clusters.ts';
 import { isDelayed } from './due-order.ts';
 import type { Inherited, Job, JobsRead } from './types.ts';
 
@@ -38,12 +38,25 @@ export class Takeover {
     return [...this.#removed.all];
   }
 
+  /** The unstarted jobs of the tier whose turn has come. */
+  nextUnstarted(tier: OffsetRange): OffsetRange | undefined {
+    if (!this.#knowsAllKeys || this.#isReading(tier)) return undefined;
+    const [first] = this.#unread.unstarted.walk(tier);
+    return first;
+  }
+
+  /** These unstarted jobs need no read. */
+  passOver(range: OffsetRange): void {
+    this.#unread.unstarted.take(range);
+  }
+
   /** Begins the next read among the offsets of one tier, which has one read at a time. */
-  nextRead(tier: OffsetRange): JobsRead | undefined {
-    if ([...this.#reads].some(({ ranges }) => contains(tier, ranges[0]!.from))) return undefined;
+  nextRead(tier: OffsetRange, jobsMax: number): JobsRead | undefined {
+    if (this.#isReading(tier)) return undefined;
     const purpose = this.#knowsAllKeys ? 'unstarted' : 'started';
     const unread = this.#unread[purpose];
-    const read: JobsRead = { purpose, ranges: clustersOf(rangesIn(unread, tier), READS_AT_ONCE).flat() };
+    const wanted = purpose === 'started' ? unread.walk(tier) : firstOffsets(unread.walk(tier), jobsMax);
+    const read: JobsRead = { purpose, ranges: clustersOf(wanted, READS_AT_ONCE).flat() };
     if (read.ranges.length === 0) return undefined;
     for (const range of read.ranges) unread.take(range);
     this.#reads.add(read);
@@ -79,13 +92,11 @@ export class Takeover {
     for (const offsets of [this.#unread.started, this.#unknownKeys, this.#removed]) offsets.take(range);
   }
 
+  #isReading(tier: OffsetRange): boolean {
+    return [...this.#reads].some(({ ranges }) => contains(tier, ranges[0]!.from));
+  }
+
   get #knowsAllKeys(): boolean {
     return this.#unknownKeys.size + this.#removed.size === 0;
   }
-}
-
-/** Unlike `within`, this costs nothing for the ranges that the caller does not reach. */
-function* rangesIn(offsets: OffsetRanges<true>, { from, to }: OffsetRange): Generator<OffsetRange> {
-  for (let next = offsets.firstFrom(from); next !== undefined && next.from < to; next = offsets.firstFrom(next.to))
-    yield { from: next.from, to: Math.min(next.to, to) };
 }

@@ -1,5 +1,9 @@
 /** What goes into the scheduler's core, and what comes out. `docs/internals/queues.md` defines the words. */
+
+import type { KindNotes } from '../../../../broker/partition/jobs/kind-notes.ts';
 import type { DelayBlock, DelayedJob, Rescheduling } from '../../../../broker/partition/shares/delay-block.ts';
+import type { OffsetsView } from '../../../../broker/partition/shares/offset-ranges.ts';
+import type { Priority } from '../../../../kafka-protocol/job-kinds.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
 
 export interface Job {
@@ -8,11 +12,10 @@ export interface Job {
   readonly runAtMs: number | undefined;
   /** Undefined unless the job has a key and the group is ordered. */
   readonly key: string | undefined;
+  readonly priority: Priority;
+  /** A schedule has added it, so it takes turns with the backlog like a job that has become due. */
+  readonly isTick: boolean;
 }
-
-/** How a job has become ready: out of a block, straight from the log at its time, or at once because it has no time. */
-export const ORIGINS = ['block', 'log', 'immediate'] as const;
-export type Origin = (typeof ORIGINS)[number];
 
 /** What a new leader takes over from the replicated state. */
 export interface Inherited {
@@ -51,10 +54,14 @@ export interface Situation {
   readonly blockedMax: number;
   /** Whether the records of further promoted jobs can be kept in memory until they are delivered. */
   readonly hasRoomForCopies: boolean;
+  readonly notes: Pick<KindNotes, 'markedTo' | 'prioritizedTo' | 'stretchAt'>;
+  readonly cancelled: OffsetsView<true>;
+  /** The average, which stands for the size of records that are not read. */
+  readonly bytesPerJob: number;
 }
 
 export interface JobsRead {
-  readonly purpose: 'started' | 'unstarted' | 'promoted';
+  readonly purpose: 'started' | 'unstarted' | 'promoted' | 'backlog';
   /** In ascending order. */
   readonly ranges: readonly OffsetRange[];
 }
@@ -86,8 +93,6 @@ export type SchedulerEvent =
   | { readonly kind: 'start' }
   /** The situation may have changed. */
   | { readonly kind: 'tick' }
-  /** A fetch has taken ready jobs. This has no effects, so that one tick after the whole fetch is enough. */
-  | { readonly kind: 'taken'; readonly range: OffsetRange; readonly origin: Origin }
   /** No job in these ranges will run again, so their keys are free. */
   | { readonly kind: 'ended'; readonly ranges: readonly OffsetRange[] }
   /** These jobs had ended, and are now unfinished again, as if they had never started. */
@@ -106,7 +111,7 @@ export type SchedulerEffect =
   | { readonly kind: 'reschedule'; readonly change: Rescheduling }
   /** These jobs are in the core's memory from now on. They must be unfinished, and nowhere else. */
   | { readonly kind: 'admit'; readonly ranges: readonly OffsetRange[] }
-  /** These offsets have no job, so they are finished. */
+  /** These offsets have no job, or a cancelled one, so they are finished. */
   | { readonly kind: 'skip'; readonly ranges: readonly OffsetRange[] }
   /** The times of these jobs are too far ahead, so they are dead. */
   | { readonly kind: 'reject'; readonly ranges: readonly OffsetRange[] }

@@ -1,0 +1,127 @@
+/** Finds and cancels the jobs of one topic by their ids. It remembers the leaders, so a call usually needs no lookup. */
+import { ErrorCode, isRetriable } from '../../kafka-protocol/error-codes.ts';
+import {
+  type CancelOutcome,
+  type DecodedJobIdsResponse,
+  type FoundState,
+  type JOB_ID_ACTIONS,
+  jobIdsApi,
+} from '../../kafka-protocol/job-ids-api.ts';
+import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import { type LogRecord, readRecords } from '../../kafka-protocol/records.ts';
+import { FLOOR_LEVEL, LEVEL, needsLevel } from '../../std/feature-level.ts';
+import { OWN_BROKERS, readFeatureLevel } from '../feature-level.ts';
+import { jobIdHash } from '../job-id-hash.ts';
+import type { Endpoint, KafkaClient } from '../kafka-client.ts';
+import { partitionForKey } from '../partition-for-key.ts';
+import { expectNone } from '../request-error.ts';
+
+/** After this time, the leader is looked up again. */
+const REMEMBERED_TIMEOUT_MS = 2000;
+
+export interface JobName {
+  readonly id: string;
+  readonly key: Uint8Array | null;
+}
+
+export interface JobWithId {
+  readonly partition: number;
+  readonly offset: number;
+  readonly state: FoundState;
+  /** Those that have begun. Undefined once the job is finished. */
+  readonly attempts: number | undefined;
+  /** When the job or its next attempt is due, if that is ahead. */
+  readonly nextMs: number | undefined;
+  /** Undefined if retention has deleted it. */
+  readonly record: LogRecord | undefined;
+}
+
+interface Layout {
+  readonly topicId: string;
+  readonly leaders: readonly (Endpoint | undefined)[];
+}
+
+interface Question {
+  readonly action: (typeof JOB_ID_ACTIONS)[number];
+  readonly groupId?: string;
+  readonly offset?: number;
+}
+
+type Response = DecodedJobIdsResponse & { readonly partition: number };
+
+export class JobsById {
+  readonly #client: KafkaClient;
+  readonly #topic: string;
+  #layout: Layout | undefined;
+
+  constructor(client: KafkaClient, topic: string) {
+    this.#client = client;
+    this.#topic = topic;
+  }
+
+  /** Without a group, the state is that in the group that has got furthest. */
+  async get(name: JobName, groupId = ''): Promise<JobWithId | undefined> {
+    const { partition, offset, state, attempts, nextMs, batch } = await this.#ask(name, { action: 'get', groupId });
+    if (offset === -1) return undefined;
+    const known = (number: number): number | undefined => (number < 0 ? undefined : number);
+    const record = batch === null ? undefined : readRecords(RecordBatch.at(batch)!)[0];
+    return { partition, offset, state: state as FoundState, attempts: known(attempts), nextMs: known(nextMs), record };
+  }
+
+  /** The offset of the job that has the id. */
+  async find(name: JobName): Promise<number | undefined> {
+    const { offset } = await this.#ask(name, { action: 'find' });
+    return offset === -1 ? undefined : offset;
+  }
+
+  /** It can be repeated, and cancels no job at another offset. */
+  async cancel(name: JobName, offset: number): Promise<CancelOutcome> {
+    return (await this.#ask(name, { action: 'cancel', offset })).state as CancelOutcome;
+  }
+
+  async #ask(name: JobName, question: Question): Promise<Response> {
+    const client = this.#client;
+    const topic = this.#topic;
+    const deadlineMs = client.clock.monotonicMs() + client.timeoutMs;
+    const hash = Buffer.from(jobIdHash(name.id, name.key), 'latin1');
+    for (let firstTopicId: string | undefined; ;) {
+      const remembered = this.#layout;
+      const { topicId, leaders } = remembered ?? (await this.#lookUp());
+      firstTopicId ??= topicId;
+      // A newer job could have the same id and offset there.
+      if (question.action === 'cancel' && topicId !== firstTopicId)
+        throw new Error(`Topic ${topic} was deleted and created again`);
+      const partition = partitionForKey(name.key ?? Buffer.from(name.id), leaders.length);
+      const body = { ...question, topic, topicId, partition, partitionCount: leaders.length, hash };
+      const request = { api: jobIdsApi, body, codeOf: ({ errorCode }: DecodedJobIdsResponse) => errorCode };
+      const leader = leaders[partition];
+      const response = await (remembered === undefined
+        ? client.askLeader(topic, partition, request)
+        : leader && client.askOnce(leader, request, REMEMBERED_TIMEOUT_MS).catch(() => undefined));
+      const isOutdated =
+        response?.errorCode === ErrorCode.INVALID_PARTITIONS && client.clock.monotonicMs() < deadlineMs;
+      if (response !== undefined && !isOutdated && !(remembered && isRetriable(response.errorCode))) {
+        expectNone(`Job ids of topic ${topic}`, response.errorCode, response.errorMessage);
+        return { ...response, partition };
+      }
+      if (remembered === undefined) await client.pause();
+      this.#layout = undefined;
+    }
+  }
+
+  async #lookUp(): Promise<Layout> {
+    const [{ before: level }, { brokers, topics }] = await Promise.all([
+      readFeatureLevel(this.#client),
+      this.#client.metadata([this.#topic]),
+    ]);
+    if (level < FLOOR_LEVEL) throw new Error(`Finding a job by its id needs ${OWN_BROKERS}`);
+    if (level < LEVEL.cancelledJobs) throw new Error(needsLevel('Finding a job by its id', LEVEL.cancelledJobs, level));
+    const { errorCode, topicId, partitions } = topics[0]!;
+    expectNone(`Topic ${this.#topic}`, errorCode);
+    const leaders = partitions
+      .toSorted((some, other) => some.partitionIndex - other.partitionIndex)
+      .map(({ leaderId }) => brokers.find(({ nodeId }) => nodeId === leaderId));
+    this.#layout = { topicId, leaders };
+    return this.#layout;
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * The jobs that a fetch must pass over: cancelled ones, and successors whose predecessors have not ended. Apply decides
+ * about both, so the leader checks each job when its turn comes.
+ */
+import { OffsetRanges, sizeOf, spanOf } from '../../broker/partition/shares/offset-ranges.ts';
+import type { ShareObserver } from '../../broker/partition/shares/share-state.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
+import type { ShareHost } from './share-host.ts';
+
+export interface Withheld extends OffsetRange {
+  readonly isCancelled: boolean;
+}
+
+export class WithheldJobs implements ShareObserver {
+  /** The successors whose turn has come. */
+  readonly successors = new OffsetRanges<true>();
+  readonly #host: ShareHost;
+  #cancelled: OffsetRange[] = [];
+  #freed: OffsetRange[] = [];
+
+  constructor(host: ShareHost) {
+    this.#host = host;
+    host.state.observer = this;
+  }
+
+  close(): void {
+    const { state } = this.#host;
+    if (state.observer === this) state.observer = undefined;
+  }
+
+  didCancel(offset: number): void {
+    this.#cancelled.push(spanOf(offset));
+  }
+
+  didFree(offsets: readonly number[]): void {
+    for (const offset of offsets) this.#freed.push(spanOf(offset));
+  }
+
+  /** The jobs that were cancelled since the last call. */
+  takeCancelled(): readonly OffsetRange[] {
+    return this.#cancelled.splice(0);
+  }
+
+  /** Those of {@link successors} that no longer wait. */
+  takeFreed(): readonly OffsetRange[] {
+    return this.#freed.splice(0).flatMap((span) => this.successors.take(span));
+  }
+
+  cancelledIn(range: OffsetRange): OffsetRange[] {
+    return this.#host.log.jobs.cancelled.offsets.within(range);
+  }
+
+  firstIn({ from, to }: OffsetRange): Withheld | undefined {
+    const { log, state } = this.#host;
+    const cancelled = log.jobs.cancelled.offsets.firstFrom(from);
+    const successor = state.successors.waiting.firstFrom(from);
+    const first = successor === undefined || (cancelled && cancelled.from <= successor.from) ? cancelled : successor;
+    if (first === undefined || first.from >= to) return undefined;
+    return { from: first.from, to: Math.min(first.to, to), isCancelled: first === cancelled };
+  }
+
+  /** The cancelled jobs below `endOffset` that the group has yet to skip, and that no member runs. */
+  countCancelled(endOffset: number): number {
+    const { log, state } = this.#host;
+    if (log.jobs.cancelled.offsets.size === 0) return 0;
+    const idle = state.unfinished.all.filter(({ value }) => value.outcome !== 'leased');
+    const owed = [...idle, { from: state.nextOffset, to: endOffset }];
+    return owed.reduce((sum, range) => sum + sizeOf(this.cancelledIn(range)), state.cancelledInBlocks.size);
+  }
+}
