@@ -87,6 +87,30 @@ test('batches of every codec are read, from and until offsets and times inside t
   await expect(flotilla('consume nothing')).rejects.toThrow('Topic nothing does not exist');
 });
 
+test('--last counts the matches of all partitions, and without a filter the records of each', async () => {
+  await flotilla('topics create latest --partitions 3');
+  const startMs = Date.now() - 60_000;
+  const messages = numbers(300).map((value, at) => ({
+    partition: at % 3,
+    key: [3, 30, 61].includes(at) ? 'ada' : 'bob',
+    value,
+    timestamp: `${startMs + at}`,
+  }));
+  await (await otherProducer()).send({ topic: 'latest', messages });
+  const last = async (flags: string) =>
+    (await lines(`consume latest --last ${flags}`)).map(Number).sort((a, b) => a - b);
+  expect(await last('1 --key ada')).toEqual([61]);
+  expect(await last('2 --key ada')).toEqual([30, 61]);
+  expect(await last('9 --key ada')).toEqual([3, 30, 61]);
+  expect(await last('0 --key ada')).toEqual([]);
+  expect(await last('1 --key nobody')).toEqual([]);
+  expect(await last('1 --key ada --partition 0')).toEqual([30]);
+  expect(await last('1 --key ada --until 10')).toEqual([3]);
+  expect(await last('1 --key ada --follow --limit 1')).toEqual([61]);
+  expect(await last('2 --contains 11')).toEqual([119, 211]);
+  expect(await last('1')).toEqual([297, 298, 299]);
+});
+
 test('aborted and open transactions are left out unless asked for', async () => {
   await flotilla('topics create money --partitions 1');
   const producer = await otherProducer({ transactionalId: 'money' });
@@ -96,6 +120,7 @@ test('aborted and open transactions are left out unless asked for', async () => 
     if (ending !== 'open') await transaction[ending]();
   }
   expect(await lines('consume money')).toEqual(['commit']);
+  expect(await lines('consume money --last 1')).toEqual(['commit']);
   expect(await lines('consume money --isolation read_uncommitted')).toEqual(['abort', 'commit', 'abort', 'open']);
   // Offset 2 is the committed record, and 6 the open one.
   for (const offset of [0, 3, 7])

@@ -9,7 +9,6 @@ export type Bound = OffsetSpec | { readonly offset: number };
 export interface RangeOptions {
   readonly from?: Bound;
   readonly until?: Bound;
-  readonly last?: number;
   readonly follow?: boolean;
   readonly isolation: Isolation;
 }
@@ -18,7 +17,7 @@ export interface RangeOptions {
 export async function consumeRanges(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
-  { follow, from = follow ? 'latest' : 'earliest', until = 'latest', last, isolation }: RangeOptions,
+  { follow, from = follow ? 'latest' : 'earliest', until = 'latest', isolation }: RangeOptions,
 ): Promise<(ReadRange & { readonly earliest: number })[]> {
   const ask = (place: OffsetSpec): Promise<number[]> => requireOffsets(client, partitions, place, { isolation });
   const [earliest, latest] = await Promise.all([ask('earliest'), ask('latest')]);
@@ -29,7 +28,7 @@ export async function consumeRanges(
     return isTime ? ask(bound.offset) : latest.map((end) => Math.min(end, bound.offset));
   };
   const ends = await offsetsOf(until);
-  const starts = last === undefined ? await offsetsOf(from) : ends.map((end) => end - last);
+  const starts = await offsetsOf(from);
   return partitions.map((partition, index) => ({
     ...partition,
     earliest: earliest[index]!,

@@ -9,11 +9,13 @@ import { addConnectionOptions, type ConnectionOptions, withClient } from '../con
 import { partitionList, separatorText, someText, timeOf, wholeNumber } from '../option-values.ts';
 import { hint } from '../terminal.ts';
 import { type Bound, consumeRanges, type RangeOptions } from './consume-ranges.ts';
+import { lastRanges } from './last/last-ranges.ts';
 import { type PrintOptions, RecordPrinter } from './record-printer.ts';
 
 interface ConsumeOptions extends ConnectionOptions, RangeOptions, PrintOptions {
   readonly partition?: readonly number[];
   readonly group?: string;
+  readonly last?: number;
 }
 
 export function addConsumeCommand(program: Command): void {
@@ -25,7 +27,7 @@ export function addConsumeCommand(program: Command): void {
     .option('--from <POSITION>', 'earliest, latest, an offset, a time (2030-01-31T12:00Z) or an age (15m)', parseBound)
     .option('--until <POSITION>', 'stop before this offset, time or age', parseBound)
     .addOption(
-      new Option('--last <N>', 'start N offsets before the end of each partition')
+      new Option('--last <N>', 'the last N records of each partition, or the last N matches of --key and --contains')
         .argParser(wholeNumber(0))
         .conflicts('from'),
     )
@@ -69,12 +71,15 @@ function parseBound(text: string): Bound {
 }
 
 async function consume(client: KafkaClient, options: ConsumeOptions): Promise<void> {
-  const { topics, group, follow } = options;
+  const { topics, group, follow, last } = options;
   const partitions = (await Promise.all(topics.map((topic) => partitionsOf(client, topic, options.partition)))).flat();
   const printer = new RecordPrinter(client, options);
   const following = `Following ${topics.join(', ')}; press Ctrl-C to stop`;
   if (group === undefined) {
-    const ranges = await consumeRanges(client, partitions, options);
+    const ranges =
+      last === undefined
+        ? await consumeRanges(client, partitions, options)
+        : await lastRanges(client, partitions, { ...options, last }, (windows) => printer.find(windows));
     if (follow) hint(following);
     if (await printer.print(ranges))
       hint(`${counted(printer.printed, 'record')} in ${counted(ranges.length, 'partition')}`);

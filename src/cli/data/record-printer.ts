@@ -66,9 +66,7 @@ export class RecordPrinter {
     const format = formatOf(ranges, this.#options);
     for await (const piece of this.#read(ranges, tracker?.revoked)) {
       const { topic, partition, problem, from, next } = piece;
-      const records = piece.records
-        .filter((record) => [record, record.decoding?.stored].some((each) => each && matches(each, this.#options)))
-        .slice(0, limit - this.#printed);
+      const records = this.#matchesIn(piece).slice(0, limit - this.#printed);
       if (records.length > 0 && !(await this.#write(format(piece, records)))) return false;
       this.#printed += records.length;
       if (!isForPeople(this.#options)) this.#reportUndecoded(piece, records);
@@ -82,6 +80,20 @@ export class RecordPrinter {
       if (wouldSkip) return false;
     }
     return true;
+  }
+
+  /** Yields the records that `print` would print, and reports only the offsets that cannot be read. */
+  async *find(ranges: readonly ReadRange[]): AsyncGenerator<DecodedPiece> {
+    for await (const piece of this.#read(ranges)) {
+      if (piece.problem !== undefined) printProblem(piece.problem);
+      yield { ...piece, records: this.#matchesIn(piece) };
+    }
+  }
+
+  #matchesIn({ records }: DecodedPiece): DecodedRecord[] {
+    return records.filter((record) =>
+      [record, record.decoding?.stored].some((each) => each && matches(each, this.#options)),
+    );
   }
 
   #reportUndecoded(source: TopicPartition, records: readonly DecodedRecord[]): void {
