@@ -264,6 +264,7 @@ describe('metrics', () => {
     expect(await statusOf({ 'user-agent': 'Mozilla/5.0', 'sec-fetch-site': 'same-site' }, '/scrub/now')).toBe(403);
     expect(await statusOf({}, '/scrub/now', 'POST')).toBe(200);
     expect(await statusOf({}, '/status', 'POST')).toBe(405);
+    expect(await statusOf({}, '/topics/orders', 'POST')).toBe(404);
   });
 
   test('show memory, disk and the WAL', async () => {

@@ -10,6 +10,7 @@ import { electionAdvice } from '../cluster/membership/election-advice.ts';
 import type { MetadataImage } from '../cluster/metadata/metadata-image.ts';
 import { lostGroups } from '../cluster/placement/is-lost-for-good.ts';
 import { unfilledSuccessor } from '../cluster/placement/unfilled-successor.ts';
+import { HTTP_ROUTES } from './http-routes.ts';
 
 export interface Scrubs {
   readonly report: object;
@@ -65,7 +66,7 @@ export class AdminHttp {
       default:
         return plain(
           404,
-          'Not found. Available paths: /metrics, /healthz, /readyz, /readyz/host, /status, /events and /scrub',
+          `Not found. This port serves only ${[...HTTP_ROUTES.keys()].join(', ')}. For topics and records, use a Kafka client or the flotilla command`,
         );
     }
   }

@@ -74,6 +74,16 @@ describe('refuseHttpRequest()', () => {
   test('serves everything else by GET only', () => {
     expect(statusOf({ method: 'POST' })).toBe(405);
   });
+
+  test('names only methods that the path supports', () => {
+    const replyTo = (path: string) => refuseHttpRequest({ ...SCRIPT, method: 'PUT', path }, ownNamesOf(config));
+    expect(replyTo('/status')).toMatchObject({ status: 405, body: '/status supports only GET\n' });
+    expect(replyTo('/scrub/now')).toMatchObject({ status: 405, body: '/scrub/now supports only GET and POST\n' });
+  });
+
+  test.each(['GET', 'POST', 'PUT', 'DELETE'] as const)('leaves %s of an unknown path to the 404', (method) => {
+    expect(refuseHttpRequest({ ...SCRIPT, method, path: '/topics/orders' }, ownNamesOf(config))).toBeUndefined();
+  });
 });
 
 describe('rejectUnauthenticated()', () => {

@@ -8,6 +8,7 @@
  */
 import type { HttpReply, HttpRequest } from '../../std/http.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { HTTP_ROUTES } from './http-routes.ts';
 
 const STARTS_WORK: ReadonlySet<string> = new Set(['/scrub/now']);
 
@@ -16,9 +17,11 @@ export function refuseHttpRequest(request: HttpRequest, ownNames: ReadonlySet<st
   const { method, path } = request;
   const problem = foreignSiteProblem(request, ownNames);
   if (problem !== undefined) return refusal(403, problem);
-  if (method === 'PUT' || method === 'DELETE') return refusal(405, 'Only GET, HEAD and POST are supported');
-  if (!STARTS_WORK.has(path)) return method === 'GET' ? undefined : refusal(405, `${path} supports only GET`);
-  if (method === 'GET' && isPartOfPage(request)) return refusal(403, `Browsers must use POST for ${path}`);
+  const methods = HTTP_ROUTES.get(path);
+  // An unknown path gets 404 later, whatever the method.
+  if (methods?.includes(method) === false) return refusal(405, `${path} supports only ${methods.join(' and ')}`);
+  if (STARTS_WORK.has(path) && method === 'GET' && isPartOfPage(request))
+    return refusal(403, `Browsers must use POST for ${path}`);
   return undefined;
 }
 

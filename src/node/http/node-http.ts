@@ -103,7 +103,7 @@ async function serve(
   const method = METHODS.find((each) => each === (request.method === 'HEAD' ? 'GET' : request.method));
   let reply: HttpReply;
   if (method === undefined) {
-    reply = { status: 405, contentType: 'text/plain', body: 'Only GET, HEAD, POST, PUT and DELETE are supported\n' };
+    reply = { status: 405, contentType: 'text/plain', body: `No path supports ${request.method}\n` };
   } else {
     try {
       reply = await answer(toHttpRequest(request, method));
