@@ -89,8 +89,8 @@ function* machineFindings(
   degradedBy: DegradedBy | undefined,
   walDisk: WalDiskFacts | undefined,
 ): Generator<Finding> {
-  const { slowFlushes = 0, slowDiskMs = 0, stalls = 0 } = counts;
-  const slowPercent = Math.round((100 * slowDiskMs) / MINUTE_MS);
+  const { stalls = 0 } = counts;
+  const slowDiskCause = whyDiskIsSlow(counts, degradedBy);
   const advice = advise(
     'Check for other users of the disk (iostat -x 1) and for errors (dmesg). To replace it',
     `flotilla drain ${id}`,
@@ -105,15 +105,12 @@ function* machineFindings(
       consequence: 'Partitions with a quorum of faster disks do without this broker, and the others wait for it',
       ...advice,
     };
-  } else if (degradedBy === 'disk' || slowPercent >= SLOW_DISK_PERCENT_MIN || slowFlushes >= SLOW_FLUSHES_MIN) {
+  } else if (slowDiskCause !== undefined) {
     yield {
       code: 'slow-flushes',
       severity: 'warning',
       problem: `The ${flushed} of broker ${id} is slow`,
-      cause:
-        degradedBy === 'disk' && slowPercent === 0
-          ? 'Its flushes have lately taken several times as long as those of other brokers'
-          : `Writes spent ${slowPercent}% of the last minute waiting for flushes that took more than ${SLOW_FLUSH_MS} ms`,
+      cause: slowDiskCause,
       consequence:
         degradedBy === 'disk'
           ? HANDED_OVER
@@ -141,6 +138,21 @@ function* machineFindings(
       remedy,
     };
   }
+}
+
+/** Names a measure that has passed its threshold, since the others may be near 0. Undefined if none has. */
+function whyDiskIsSlow(
+  { slowFlushes = 0, slowDiskMs = 0 }: Activity['counts'],
+  degradedBy: DegradedBy | undefined,
+): string | undefined {
+  const slowPercent = Math.round((100 * slowDiskMs) / MINUTE_MS);
+  if (slowPercent >= SLOW_DISK_PERCENT_MIN) {
+    return `Writes spent ${slowPercent}% of the last minute waiting for flushes that took more than ${SLOW_FLUSH_MS} ms`;
+  }
+  if (slowFlushes >= SLOW_FLUSHES_MIN)
+    return `${slowFlushes} flushes took more than ${SLOW_FLUSH_MS} ms in the last minute`;
+  if (degradedBy === 'disk') return 'Its flushes have lately taken several times as long as those of other brokers';
+  return undefined;
 }
 
 function* slowReplication({ counts: { commits = 0, slowCommits = 0 } }: Activity, id: number): Generator<Finding> {

@@ -71,6 +71,17 @@ describe('findProblems()', () => {
     expect(codes({ ...healthy().sources, lastMinute: () => ({ counts, produceErrors: {} }) })).toEqual(expected);
   });
 
+  test.each([
+    [{ slowFlushes: 25 }, undefined, /^25 flushes took more than 128 ms/],
+    [{ slowFlushes: 25, slowDiskMs: 600 }, undefined, /^25 flushes/],
+    [{ slowFlushes: 2, slowDiskMs: 30_000 }, undefined, /^Writes spent 50%/],
+    [{ slowDiskMs: 600 }, 'disk', /as long as those of other brokers/],
+  ] as const)('gives the measure by which a disk is slow, with %j and degraded by %s', (counts, degradedBy, cause) => {
+    const lastMinute = () => ({ counts, produceErrors: {} });
+    const findings = findProblems({ ...healthy().sources, lastMinute, degradedBy: () => degradedBy });
+    expect(findings).toMatchObject([{ code: 'slow-flushes', cause: expect.stringMatching(cause) }]);
+  });
+
   test('finds nothing in a healthy cluster', () => {
     expect(findProblems(healthy().sources)).toEqual([]);
   });
