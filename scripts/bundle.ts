@@ -13,6 +13,7 @@ import { billOfMaterials } from './bill-of-materials.ts';
 import { buildCommit } from './build-commit.ts';
 import { bundledLibraries } from './bundled-libraries.ts';
 import { bundledLicenses } from './bundled-licenses.ts';
+import { portableBuiltins } from './portable-builtins.ts';
 
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { name: string; version: string };
 const { version } = manifest;
@@ -40,10 +41,9 @@ const LAZY_BUNDLES = [...LAZY_LIBRARIES, 'issue-certificate'];
 // The directive counts only at the top of the file.
 const banner = "'use strict';const importMetaUrl = require('node:url').pathToFileURL(__filename).href;";
 /** Bundled into an ES module, a library has no file name. Its optional packages are then sought beside the program. */
-const PORTABLE_BANNER = banner.replace(
-  '__filename',
-  "typeof __filename === 'string' ? __filename : (process.argv[1] ?? '.')",
-);
+const PORTABLE_BANNER = banner
+  .replace('require', 'process.getBuiltinModule')
+  .replace('__filename', "typeof __filename === 'string' ? __filename : (process.argv[1] ?? '.')");
 const options: BuildOptions = {
   absWorkingDir: root,
   bundle: true,
@@ -90,7 +90,12 @@ const WITH_KAFKAJS: BuildOptions = {
   banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
 };
 /** CommonJS serves both import and require. Applications may bundle it again. */
-const LIBRARY: BuildOptions = { banner: { js: PORTABLE_BANNER }, minifyWhitespace: false, sourcemap: 'external' };
+const LIBRARY: BuildOptions = {
+  banner: { js: PORTABLE_BANNER },
+  plugins: [...options.plugins!, portableBuiltins],
+  minifyWhitespace: false,
+  sourcemap: 'external',
+};
 /** For bundles that mostly hold libraries, and for the second copy of the broker, which only tests run. */
 const SHORT_NAMES: BuildOptions = { minifyIdentifiers: true };
 

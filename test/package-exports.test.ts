@@ -370,6 +370,18 @@ describe('the packed package', () => {
       expect(await node(outfile)).toEqual({ stdout: '1\n', stderr: '' });
     });
 
+    it.each([
+      ['inside', []],
+      ['outside', ['kafkajs']],
+    ])('is not needed in an ES module bundle either, with kafkajs %s it', async (place, external) => {
+      const imports = `import { Kafka } from 'flotilla/kafkajs'; import { logLevel } from 'kafkajs';
+        if ('require' in globalThis || logLevel.NOTHING !== 0) process.exit(1);`;
+      const stdin = { contents: countRequests(imports), resolveDir: project };
+      const outfile = join(application, `${place}.mjs`);
+      await build({ stdin, outfile, bundle: true, platform: 'node', format: 'esm', external });
+      expect(await node(outfile)).toEqual({ stdout: '1\n', stderr: '' });
+    });
+
     it('leaves an untested version unrepaired, and warns once', async () => {
       installCopy(join(application, 'node_modules/untested'), 'kafkajs', '2.3.0');
       const { stdout, stderr } = await node(
@@ -460,7 +472,10 @@ describe('the packed package', () => {
     );
   });
 
-  it('has a worker that runs from an ES module bundle, and reads zstd there', async () => {
+  it.each([
+    ['without', ''],
+    ['with', "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);"],
+  ])('has a worker that runs from an ES module bundle %s a banner, and reads zstd there', async (_, js) => {
     const broker = await startBroker();
     onTestFinished(broker.stop);
     const address = broker.brokers[0]!;
@@ -469,7 +484,6 @@ describe('the packed package', () => {
     const contents = `import { startWorker } from 'flotilla/queue';
       const options = { brokers: [process.argv[2]], topic: 'packed', group: 'packed' };
       const worker = await startWorker(options, ({ value }) => void (console.log(String(value)), worker.stop()));`;
-    const js = `import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);`;
     const outfile = join(project, 'bundled.mjs');
     const stdin = { contents, resolveDir: project };
     await build({ stdin, outfile, bundle: true, platform: 'node', format: 'esm', banner: { js } });
