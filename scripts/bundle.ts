@@ -14,6 +14,7 @@ import { buildCommit } from './build-commit.ts';
 import { bundledLibraries } from './bundled-libraries.ts';
 import { bundledLicenses } from './bundled-licenses.ts';
 import { portableBuiltins } from './portable-builtins.ts';
+import { slimSourceMap } from './slim-source-map.ts';
 
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { name: string; version: string };
 const { version } = manifest;
@@ -156,8 +157,8 @@ for (const [name, { source, kind, types }] of Object.entries(BUNDLES)) {
   const outfile = builtProgram(name);
   const { metafile } = await build({ ...options, ...kind, entryPoints: [source], outfile, metafile: true });
   inputs.set(name, Object.keys(metafile.inputs));
-  const { sourcesContent: _, ...map } = JSON.parse(readFileSync(`${outfile}.map`, 'utf8'));
-  writeFileSync(packedMapOf(name), gzipSync(JSON.stringify(map), { level: 9, memLevel: 9 }));
+  const map = slimSourceMap(readFileSync(`${outfile}.map`, 'utf8'));
+  writeFileSync(packedMapOf(name), gzipSync(map, { level: 9, memLevel: 9 }));
   if (kind?.banner === COMMAND.banner) chmodSync(outfile, 0o755);
   if (types !== undefined) copyFileSync(join(root, types), outfile.replace(/\.cjs$/, '.d.cts'));
 }
