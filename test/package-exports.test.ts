@@ -380,6 +380,8 @@ describe('the packed package', () => {
       const outfile = join(application, `${place}.mjs`);
       await build({ stdin, outfile, bundle: true, platform: 'node', format: 'esm', external });
       expect(await node(outfile)).toEqual({ stdout: '1\n', stderr: '' });
+      const launched = run(process.execPath, ['--import', outfile, '/dev/null', cluster.bootstrap[0]!], { cwd: '/' });
+      expect(await launched).toEqual({ stdout: '1\n', stderr: '' });
     });
 
     it('leaves an untested version unrepaired, and warns once', async () => {

@@ -1,14 +1,19 @@
 /** The entry point of `flotilla/kafkajs`. Its published types are in `kafkajs.d.cts`. */
 import type { Admin, Consumer, KafkaConfig, Producer } from 'kafkajs';
+import { entryOf } from '../std/entry-of.ts';
 import { warnOfSecondCopy } from './copies.ts';
-import { Client, loadEntryPoint, loaders, manifest } from './installed-copy.cjs';
-import type { Cluster, Parts } from './internals.ts';
+import { loadClient, loadEntryPoint, loaders, loadManifest } from './installed-copy.cjs';
+import type { Cluster, Modules, Parts } from './internals.ts';
 import { repairsFor } from './repairs.ts';
 import { createSocketFactory } from './sockets/socket-factory.ts';
+import { withRequire } from './with-require.ts';
 
 export { createSocketFactory };
 
-const repairs = repairsFor(manifest, (path) => loaders[path]());
+const manifest = withRequire(loadManifest);
+const Client = withRequire(loadClient);
+const modules = new Map<keyof Modules, unknown>();
+const repairs = repairsFor(manifest, load);
 const { producer, consumer, admin } = Client.prototype;
 let hidesTracing = '__wrapped' in producer;
 
@@ -40,8 +45,8 @@ export class Kafka extends Client {
 
   constructor(config: KafkaConfig) {
     // That is the moment at which tracing libraries act.
-    loadEntryPoint();
-    warnOfSecondCopy(manifest, loaders.errors());
+    withRequire(loadEntryPoint);
+    warnOfSecondCopy(manifest, load('errors'));
     super({ ...config, socketFactory: config.socketFactory ?? createSocketFactory() });
     this.#retry = config.retry;
     const key = Object.getOwnPropertySymbols(this).find(({ description }) => description?.endsWith(':createCluster'))!;
@@ -55,6 +60,11 @@ export class Kafka extends Client {
   #partsOf<Config extends Pick<KafkaConfig, 'retry'>>(config: Config): Parts<Config> {
     return { ...config, retry: { ...this.#retry, ...config.retry }, cluster: this.#newestCluster! };
   }
+}
+
+/** Every request calls this, so each module is required only once. */
+function load<Path extends keyof Modules>(path: Path): Modules[Path] {
+  return entryOf(modules, path, () => withRequire(loaders[path])) as Modules[Path];
 }
 
 function warnOfTracing(): void {
