@@ -15,6 +15,7 @@ import { FLOOR_CANARIES } from './floor-canaries.ts';
 import { GROUP_CANARIES } from './group-canaries.ts';
 import { GROUP_LIMIT_CANARIES } from './group-limit-canaries.ts';
 import { HOST_CANARIES } from './host-canaries.ts';
+import { JOB_CONTROL_CANARIES } from './job-control-canaries.ts';
 import { JOB_ID_CANARIES } from './job-id-canaries.ts';
 import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { KEPT_JOB_CANARIES } from './kept-job-canaries.ts';
@@ -1870,6 +1871,7 @@ export const CANARIES: readonly Canary[] = [
   ...GROUP_CANARIES,
   ...QUEUE_CANARIES,
   ...DEAD_JOB_CANARIES,
+  ...JOB_CONTROL_CANARIES,
   ...JOB_ID_CANARIES,
   ...LEASE_CANARIES,
   ...CONNECTION_CANARIES,

@@ -38,8 +38,8 @@ export const JOB_ID_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'idsAfterRestore',
     file: IDS,
-    find: 'isFinished(offset, runAtMs)',
-    replace: 'isFinished(offset, undefined)',
+    find: 'this.#progress.stageOf(offset, runAtMs)',
+    replace: 'this.#progress.stageOf(offset, undefined)',
   },
   {
     name: 'id-window-ignored',
@@ -92,8 +92,8 @@ export const JOB_ID_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'ticksAfterOutage',
     file: 'src/broker/partition/jobs/partition-schedules.ts',
-    find: "change.kind === 'rememberedTick' ? known.nextMs : undefined",
-    replace: 'undefined',
+    find: 'rememberedTick: known.nextMs',
+    replace: 'rememberedTick: undefined',
   },
   {
     name: 'tick-by-own-clock',

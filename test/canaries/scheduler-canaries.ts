@@ -102,8 +102,8 @@ export const SCHEDULER_CANARIES: readonly Canary[] = [
     bug: 'Due jobs always go first, and so can starve the jobs without a delay',
     harness: 'story',
     story: 'dueJobsTakeTurns',
-    file: `${CORE}/ready-jobs.ts`,
-    find: 'this.#turns.at(-1) !== origin',
+    file: `${CORE}/lanes.ts`,
+    find: 'level.lanes.at(-1) !== lane',
     replace: 'false',
   },
   {
@@ -157,8 +157,8 @@ export const SCHEDULER_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'keyHeldInBackoff',
     file: `${SCHEDULER}/scheduler.ts`,
-    find: ' || awaitsAttempt(last)',
-    replace: '',
+    find: 'if (mayRunAgain(each.value))',
+    replace: "if (each.value.outcome === 'leased')",
   },
   {
     name: 'failover-frees-key',
@@ -184,7 +184,7 @@ export const SCHEDULER_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'deadJobFreesKey',
     file: `${SCHEDULER}/scheduler.ts`,
-    find: "last.outcome === 'leased' || awaitsAttempt(last)",
-    replace: 'true',
+    find: 'if (mayRunAgain(each.value))',
+    replace: '',
   },
 ];

@@ -1,5 +1,7 @@
-/** A topic of jobs with keys and delays, for the share group. The queue's oracle does all the checking. */
+/** A topic of jobs with keys, delays and priorities, for the share group. The queue's oracle does all the checking. */
+
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+import { PRIORITIES } from '../../../../src/kafka-protocol/job-kinds.ts';
 import { createTopicsApi } from '../../../../src/kafka-protocol/messages/create-topics.ts';
 import { SeededRandom } from '../../../../src/std/seeded-random.ts';
 import { KeyedProducers } from '../combined/keyed-producers.ts';
@@ -74,7 +76,11 @@ export class DelayedTopic implements Workload {
 
   readonly #jobOf = ({ key, value }: TextRecord): TextRecord => {
     const random = this.#random;
-    const job = { key: random.chance(0.1) ? null : key, value };
+    const job = {
+      key: random.chance(0.1) ? null : key,
+      value,
+      priority: this.#plan.hasPriorities ? random.pick(PRIORITIES) : undefined,
+    };
     if (random.chance(0.4)) return job;
     const oddMs = this.#plan.hasDistantJobs ? [-HOUR_MS, 20 * DAY_MS] : [-HOUR_MS];
     const delayMs = random.chance(0.15) ? random.pick(oddMs) : random.below(DELAY_MAX_MS);

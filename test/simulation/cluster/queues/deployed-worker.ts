@@ -73,7 +73,9 @@ export class DeployedWorker {
     const name = `${topic}-${partition}`;
     const found = this.#leases.get(`${name} ${offset}`);
     const lease: Lease = found?.attempt === attempt ? found : { atMs: 0, attempt };
-    this.#oracle.check(name, offset, (ledger) => (lease.hasRun ? 'runs twice under one lease' : ledger.run(offset)));
+    this.#oracle.check(name, offset, (ledger) =>
+      lease.hasRun ? 'runs twice under one lease' : ledger.run(offset, attempt),
+    );
     if (this.#mustKeepKeys && lease !== found)
       this.#oracle.check(name, offset, () => 'starts after its lease has ended');
     if (lease === found) this.#oracle.check(name, offset, () => this.#oracle.limitChecks?.startLeased(lease.atMs));

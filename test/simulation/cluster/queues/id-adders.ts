@@ -1,4 +1,5 @@
-/** Two production queues add jobs with a few ids to the topic of delayed jobs, and declare the same schedules. */
+/** Two production queues add, replace and cancel jobs with a few ids in the topic of delayed jobs, and declare the same schedules. */
+import { PRIORITIES } from '../../../../src/kafka-protocol/job-kinds.ts';
 import { AddJobError } from '../../../../src/queue/adding/add-call.ts';
 import { openQueueOn } from '../../../../src/queue/open-queue.ts';
 import type { AddOutcome, NewJob, OpenQueue } from '../../../../src/queue/queue.d.cts';
@@ -14,6 +15,8 @@ import { WorkerProcess } from './worker-process.ts';
 
 const PAUSE_MS = 300;
 const WINDOW_MS = 2_000;
+const IDS = 8;
+const KEYS = [null, 'with-id'];
 
 export interface IdAddersOptions {
   readonly seed: number;
@@ -65,6 +68,7 @@ export class IdAdders implements Workload {
       if (this.#options.hasTopic()) queue ??= await openQueueOn(process.newMachine(), options).catch(() => undefined);
       if (queue === undefined) continue;
       calls.push(this.#add(queue));
+      if (this.#random.chance(0.3)) calls.push(this.#cancel(queue));
       if (calls.length % 10 === 1) calls.push(this.#declare(queue));
       if (this.#random.chance(0.05)) process.resetConnections();
     }
@@ -80,6 +84,17 @@ export class IdAdders implements Workload {
     const value = `version ${this.#random.below(2)}`;
     await queue.setSchedule({ id: 'often', everyMs: 1_000, value }).catch(() => undefined);
     await queue.setSchedule({ id: 'yearly', everyMs: 366 * DAY_MS }).catch(() => undefined);
+  }
+
+  async #cancel(queue: OpenQueue): Promise<void> {
+    const [id, key] = [`${this.#random.below(IDS)}`, this.#random.pick(KEYS)];
+    const { oracle, fail } = this.#options;
+    const found = await queue.get(id, { key }).catch(() => undefined);
+    if (found === undefined) return;
+    if (found.value !== null && oracle.offsets.get(`${found.value}`) !== found.offset)
+      fail(new Violation(`The job "${found.value}" is not at offset ${found.offset}`));
+    const outcome = await queue.cancel(id, { key, offset: found.offset }).catch(() => 'unknown');
+    if (outcome === 'cancelled' || outcome === 'running') oracle.checkCancel(found.offset);
   }
 
   async #add(queue: OpenQueue): Promise<void> {
@@ -99,12 +114,13 @@ export class IdAdders implements Workload {
 
   #newJob(): NewJob {
     const random = this.#random;
-    const job = { key: random.pick([null, 'with-id']), value: `added ${this.#count++}` };
+    const job = { key: random.pick(KEYS), value: `added ${this.#count++}` };
     const runAt = random.chance(0.3)
       ? new Date(this.#options.clocks.slowestMs + random.below(DELAY_MAX_MS))
       : undefined;
     if (random.chance(0.25)) return job;
     const idWindowMs = random.chance(0.03) ? 300 * DAY_MS : random.pick([0, 0, WINDOW_MS]);
-    return { ...job, runAt, id: `${random.below(8)}`, idWindowMs };
+    const newer = random.chance(0.3) && { replace: random.chance(0.7), priority: random.pick(PRIORITIES) };
+    return { ...job, runAt, id: `${random.below(IDS)}`, idWindowMs, ...newer };
   }
 }

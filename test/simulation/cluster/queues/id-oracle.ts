@@ -1,6 +1,8 @@
 /** Checks each decision about a job id or a tick in one partition, against the share group's ledger. */
+
 import { decodePartitionCommand } from '../../../../src/broker/partition/partition-command.ts';
 import type { BatchResult, PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
+import { jobIdHash } from '../../../../src/client/job-id-hash.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { decodeIdClaims } from '../../../../src/kafka-protocol/id-claims.ts';
 import { JOB_HEADER } from '../../../../src/kafka-protocol/job-headers.ts';
@@ -9,7 +11,10 @@ import { type LogRecord, readRecords } from '../../../../src/kafka-protocol/reco
 import { crc32c } from '../../../../src/std/crc32c.ts';
 import { Violation } from '../../raft-oracle.ts';
 import type { Coverage } from '../coverage.ts';
+import type { JobLedger } from './job-ledger.ts';
 import type { QueueOracle } from './queue-oracle.ts';
+
+const COUNTED = ['ids', 'takenIds', 'sweeps', 'ticks', 'cancels', 'replacements', 'successors'];
 
 interface Holder {
   readonly offset: number;
@@ -27,15 +32,16 @@ export interface IdOracleOptions {
 }
 
 export class IdOracle {
-  readonly coverage: Coverage = { 'queues.ids': 0, 'queues.takenIds': 0, 'queues.sweeps': 0, 'queues.ticks': 0 };
+  readonly coverage: Coverage = Object.fromEntries(COUNTED.map((name) => [`queues.${name}`, 0]));
   /** The offset of each value that a queue has added. */
   readonly offsets = new Map<string, number>();
   readonly #options: IdOracleOptions;
-  /** By key and id. */
+  /** By the hash of key and id. */
   readonly #holders = new Map<string, Holder>();
   /** The checksums of the state, by term and index. */
   readonly #states = new Map<string, number>();
   #groupId: number | undefined;
+  #applying: PartitionStateMachine | undefined;
   #index = 0;
   #lastTickMs = 0;
 
@@ -55,6 +61,7 @@ export class IdOracle {
       if ((this.#states.get(position) ?? checksum) !== checksum)
         this.#fail(`The replicas differ in their job ids or schedules at index ${entry.index}`);
       this.#states.set(position, checksum);
+      this.#applying = machine;
       if (entry.index > this.#index) this.#firstApplied(entry.payload, result, machine.log.startOffset);
       this.#index = Math.max(this.#index, entry.index);
       return result;
@@ -67,27 +74,92 @@ export class IdOracle {
     if (command.kind === 'job' && result === ErrorCode.NONE) {
       const { change } = command;
       if (change.kind === 'sweepIds') this.coverage['queues.sweeps']!++;
+      if (change.kind === 'cancel')
+        this.#cancelled(Buffer.from(change.hash).toString('latin1'), change.offset, startOffset);
       if ('batch' in change && change.batch.length > 0) this.#ticked(recordsIn(change.batch)[0]!);
     }
     if (command.kind !== 'batches' || command.ids === undefined) return;
     const { errorCode, baseOffset, isDuplicate, takenIds = [] } = (result as BatchResult[])[0]!;
-    const { nowMs, claims } = command.ids;
+    const { nowMs, claims, hasSuccessors } = command.ids;
     const records = recordsIn(command.batches);
     for (const { index, offset } of takenIds) {
       const holder = this.#holders.get(idOf(records[index]!));
       this.coverage['queues.takenIds']!++;
-      if (holder?.offset !== offset || (nowMs >= holder.untilMs && !this.#isOwed(offset, startOffset)))
+      const hasStarted = hasSuccessors && (this.#ledger.isLeased(offset) || this.#ledger.isDead(offset));
+      const isPending = this.#isOwed(offset, startOffset) && !hasStarted && !this.#ledger.isCancelled(offset);
+      if (holder?.offset !== offset || (nowMs >= holder.untilMs && !isPending))
         this.#fail(`A job is dropped as a duplicate of offset ${offset}, which does not hold its id`);
     }
     if (errorCode !== ErrorCode.NONE || isDuplicate) return;
-    for (const { index, windowMs } of decodeIdClaims(claims)) {
+    for (const { index, windowMs, replaces } of decodeIdClaims(claims)) {
       const id = idOf(records[index]!);
+      const offset = baseOffset + index;
       const earlier = this.#holders.get(id);
-      if (earlier && (!earlier.hasFinished || (this.#options.hasSteadyClocks && nowMs + 1000 < earlier.untilMs)))
-        this.#fail(`Offset ${baseOffset + index} is stored while offset ${earlier.offset} holds its id`);
-      this.#holders.set(id, { offset: baseOffset + index, untilMs: windowMs && nowMs + windowMs, hasFinished: false });
+      const isInWindow = this.#options.hasSteadyClocks && nowMs + 1000 < (earlier?.untilMs ?? 0);
+      const stage = earlier && this.#stageOf(earlier, startOffset);
+      const isFree = stage === 'pending' ? replaces : !isInWindow && (stage !== 'running' || hasSuccessors);
+      if (!isFree) this.#fail(`Offset ${offset} is stored while offset ${earlier!.offset} holds its id`);
+      if (earlier !== undefined) this.#succeed(earlier, offset, replaces, startOffset);
+      this.#holders.set(id, { offset, untilMs: windowMs && nowMs + windowMs, hasFinished: false });
       this.coverage['queues.ids']!++;
     }
+  }
+
+  get #ledger(): JobLedger {
+    return this.#options.queues.ledgerOf(`${this.#options.topic}-0`)!;
+  }
+
+  /** A retried job may have lost its row in the meantime. If not, it is pending. */
+  #stageOf({ offset, hasFinished }: Holder, startOffset: number): 'pending' | 'running' | 'ended' | 'retried' {
+    const ledger = this.#ledger;
+    if (hasFinished) return this.#isOwed(offset, startOffset) ? 'retried' : 'ended';
+    if (ledger.isLeased(offset)) return 'running';
+    return ledger.isDead(offset) || ledger.isCancelled(offset) ? 'ended' : 'pending';
+  }
+
+  #succeed(earlier: Holder, offset: number, replaces: boolean, startOffset: number): void {
+    const { predecessors } = this.#ledger;
+    const stage = this.#stageOf(earlier, startOffset);
+    const predecessor = stage === 'running' ? earlier.offset : predecessors.get(earlier.offset);
+    if (predecessor !== undefined && stage !== 'retried') predecessors.set(offset, predecessor);
+    if (stage === 'running') this.coverage['queues.successors']!++;
+    if (replaces && this.#cancel(earlier, startOffset)) this.coverage['queues.replacements']!++;
+  }
+
+  #cancelled(id: string, offset: number, startOffset: number): void {
+    const holder = this.#holders.get(id);
+    if (holder === undefined) return;
+    const { predecessors } = this.#ledger;
+    const predecessor = predecessors.get(holder.offset);
+    if (offset === predecessor) this.#cancel(started(offset), startOffset);
+    if (offset !== holder.offset || !this.#cancel(holder, startOffset)) return;
+    this.coverage['queues.cancels']!++;
+    if (this.#ledger.isLeased(offset)) return;
+    if (predecessor !== undefined && this.#ledger.isLeased(predecessor)) this.#holders.set(id, started(predecessor));
+    else this.#holders.delete(id);
+  }
+
+  /** The partition decides about a retried job, and must agree about any other. */
+  #cancel(holder: Holder, startOffset: number): boolean {
+    const { offset } = holder;
+    const ledger = this.#ledger;
+    const isStored = this.#isCancelledInState(offset);
+    const stage = this.#stageOf(holder, startOffset);
+    if (stage === 'ended' || (stage === 'retried' && !isStored)) return false;
+    if (!isStored) this.#fail(`Offset ${offset} is not cancelled`);
+    ledger.cancel(offset);
+    const predecessor = ledger.predecessors.get(offset);
+    if (predecessor !== undefined && this.#isCancelledInState(predecessor)) ledger.cancel(predecessor);
+    return true;
+  }
+
+  #isCancelledInState(offset: number): boolean {
+    return this.#applying!.jobs.cancelled.offsets.at(offset) === true;
+  }
+
+  /** What a queue has said about a job must be so. */
+  checkCancel(offset: number): void {
+    if (!this.#ledger.isCancelled(offset)) this.#fail(`A queue says that it has cancelled offset ${offset}`);
   }
 
   appended(groupId: number, baseOffset: number, bytes: Uint8Array): void {
@@ -112,13 +184,9 @@ export class IdOracle {
     this.coverage['queues.ticks']!++;
   }
 
+  /** A job that is deleted while it runs still has its lease. */
   #isOwed(offset: number, startOffset: number): boolean {
-    let isOwed = false;
-    this.#options.queues.check(`${this.#options.topic}-0`, offset, (ledger) => {
-      isOwed = offset >= startOffset && ledger.isOwed(offset);
-      return undefined;
-    });
-    return isOwed;
+    return (offset >= startOffset || this.#ledger.isLeased(offset)) && this.#ledger.isOwed(offset);
   }
 
   #fail(what: string): void {
@@ -135,5 +203,9 @@ function headerOf({ headers }: LogRecord, name: string): string {
 }
 
 function idOf(record: LogRecord): string {
-  return `${Buffer.from(record.key ?? [])} ${headerOf(record, JOB_HEADER.id)}`;
+  return jobIdHash(headerOf(record, JOB_HEADER.id), record.key);
+}
+
+function started(offset: number): Holder {
+  return { offset, untilMs: 0, hasFinished: false };
 }

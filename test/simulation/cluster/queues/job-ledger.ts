@@ -51,6 +51,13 @@ export class JobLedger {
   /** The index of the entry that has last retried each job. Reports from before it are about an earlier round. */
   readonly #retriedAt = new Map<number, number>();
 
+  /** The index of the entry that has cancelled each job. */
+  readonly #cancelledAt = new Map<number, number>();
+  /** `offset attempt` for each lease that was stored after its job's cancellation. */
+  readonly #voidLeases = new Set<string>();
+  /** The job that each successor must wait for. */
+  readonly predecessors = new Map<number, number>();
+
   constructor(rules: () => QueueRules, clocks: BrokerClocks) {
     this.#clocks = clocks;
     this.#rules = rules;
@@ -75,12 +82,29 @@ export class JobLedger {
     for (const each of [this.#settled, this.#sent, this.#locks, this.#letters]) each.clear();
   }
 
+  cancel(offset: number): void {
+    if (!this.isCancelled(offset)) this.#cancelledAt.set(offset, this.position.index);
+  }
+
+  isCancelled(offset: number): boolean {
+    return this.#cancelledAt.has(offset);
+  }
+
+  isLeased(offset: number): boolean {
+    return this.#settled.get(offset)?.outcome === 'leased';
+  }
+
+  isDead(offset: number): boolean {
+    return DEAD.includes(this.#settled.get(offset)?.outcome);
+  }
+
   settle(offset: number, next: Settlement & Moment, hasSteadyClocks: boolean): string | undefined {
     const { attempts, backoffMs, deadLetters } = this.#rules();
     const { outcome, deliveries } = next;
     const last = this.#settled.get(offset);
     if (this.#isTrimmed(offset)) return undefined;
     this.#settled.set(offset, next);
+    if (outcome === 'skipped' && this.isCancelled(offset) && !FINISHED.includes(last?.outcome)) return undefined;
     if (FINISHED.includes(last?.outcome) || DEAD.includes(last?.outcome) !== (outcome === 'archived'))
       return `is ${outcome} after it was ${last?.outcome ?? 'new'}`;
     if (outcome === 'skipped') return this.#mayLack(offset) ? undefined : 'is skipped';
@@ -95,7 +119,9 @@ export class JobLedger {
       if (delayMs > 0 && next.atMs - last.atMs < delayMs)
         return `has attempt ${deliveries} only ${next.atMs - last.atMs} ms after the one before`;
     }
-    if (outcome === 'leased') return this.#checkTime(offset) ?? this.#checkKey(offset, last === undefined);
+    if (outcome === 'leased' && this.isCancelled(offset)) this.#voidLeases.add(`${offset} ${deliveries}`);
+    if (outcome === 'leased')
+      return this.#checkTime(offset) ?? this.#checkKey(offset, last === undefined) ?? this.#checkPredecessor(offset);
     if (outcome === 'returned') {
       // A group that starts again inherits its leases, even within a term. One that then ends costs no attempt.
       const hasExpired = last!.details.delayMs >= 0 && next.atMs - last!.atMs >= last!.details.delayMs;
@@ -148,6 +174,7 @@ export class JobLedger {
   deliver({ offset, attempt, record }: Job, asked: Position): string | undefined {
     const last = this.#settled.get(offset);
     const retriedAt = this.#retriedAt.get(offset) ?? 0;
+    if (asked.index >= (this.#cancelledAt.get(offset) ?? Infinity)) return 'is delivered after it was cancelled';
     if (asked.index < retriedAt) return undefined;
     if (last !== undefined && last.index <= asked.index && [...FINISHED, ...DEAD].includes(last.outcome))
       return `is delivered after it was ${last.outcome}`;
@@ -166,7 +193,8 @@ export class JobLedger {
   }
 
   /** A production worker starts the job. */
-  run(offset: number): string | undefined {
+  run(offset: number, attempt: number): string | undefined {
+    if (this.#voidLeases.has(`${offset} ${attempt}`)) return 'is run after it was cancelled';
     return this.history.has(offset, this.#rules().readsCommitted) ? undefined : 'is run, but not committed';
   }
 
@@ -224,13 +252,21 @@ export class JobLedger {
     for (const other of this.timetable.othersWithKeyOf(offset)) {
       const outcome = this.#settled.get(other)?.outcome;
       if (outcome === 'leased') return `starts while offset ${other} of its key runs`;
-      if (!this.isOwed(other) || DEAD.includes(outcome)) continue;
+      if (!this.isOwed(other) || DEAD.includes(outcome) || this.isCancelled(other)) continue;
       // A retried job takes its place only once the leader has read its key.
       const mustPrecede = isFirstLease && !this.#retriedAt.has(other) && this.timetable.mustPrecede(other, offset);
       const isAhead = outcome !== undefined || mustPrecede;
       if (isAhead && !this.#mayLack(other)) return `starts before offset ${other} of its key has ended`;
     }
     return undefined;
+  }
+
+  /** A cancelled successor is not delivered, and a retry starts a job's life again. */
+  #checkPredecessor(offset: number): string | undefined {
+    const earlier = this.predecessors.get(offset);
+    if (earlier === undefined || this.isCancelled(offset) || this.#retriedAt.has(earlier)) return undefined;
+    const hasEnded = !this.isOwed(earlier) || this.isDead(earlier) || !this.#settled.has(earlier);
+    return hasEnded ? undefined : `starts before offset ${earlier} with its id has ended`;
   }
 
   isOwed(offset: number): boolean {

@@ -120,6 +120,10 @@ export class QueueOracle {
     return new Map(Array.from(this.#ledgers, ([name, { position }]) => [name, position]));
   }
 
+  ledgerOf(name: string): JobLedger | undefined {
+    return this.#ledgers.get(name);
+  }
+
   check(name: string, offset: number, step: (ledger: JobLedger) => string | undefined): void {
     const ledger = this.#ledgers.get(name);
     const problem = ledger === undefined ? 'is in no partition that the group reads' : step(ledger);

@@ -21,6 +21,7 @@ export interface DelaysPlan {
   readonly seed: number;
   readonly hasTransactions: boolean;
   readonly compresses: boolean;
+  readonly hasPriorities: boolean;
   /** Some jobs wait for weeks, and so meet the recovery and the last backup of a run. */
   readonly hasDistantJobs: boolean;
   readonly retention: Readonly<Record<string, string>>;
@@ -78,6 +79,7 @@ function drawDelays(draw: Draw): DelaysPlan | undefined {
     seed: draw('delays.seed').uint32(),
     hasTransactions: draw('delays.hasTransactions').chance(0.6),
     compresses: draw('delays.compresses').chance(0.3),
+    hasPriorities: draw('delays.hasPriorities').chance(0.5),
     hasDistantJobs: draw('delays.hasDistantJobs').chance(0.5),
     retention: draw('delays.retention').pick([{}, { 'retention.bytes': '4000' }, { 'retention.ms': '1000' }]),
     ...(draw('delays.hasIds').chance(0.5) && { idsSeed: draw('delays.idsSeed').uint32() }),

@@ -2,6 +2,8 @@
 
 import type { Connection } from '../../../../src/client/connection.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+import { JOB_HEADER } from '../../../../src/kafka-protocol/job-headers.ts';
+import type { Priority } from '../../../../src/kafka-protocol/job-kinds.ts';
 import { addOffsetsToTxnApi } from '../../../../src/kafka-protocol/messages/add-offsets-to-txn.ts';
 import { addPartitionsToTxnApi } from '../../../../src/kafka-protocol/messages/add-partitions-to-txn.ts';
 import { endTxnApi } from '../../../../src/kafka-protocol/messages/end-txn.ts';
@@ -226,14 +228,17 @@ export interface TextRecord {
   readonly key: string | null;
   readonly value: string | null;
   readonly runAtMs?: number | undefined;
+  readonly priority?: Priority | undefined;
 }
 
 export function toRecords(texts: readonly TextRecord[], timestamp: number): Parameters<typeof encodeRecordBatch>[0] {
-  return texts.map(({ key, value, runAtMs }) => ({
+  return texts.map(({ key, value, runAtMs, priority }) => ({
     timestamp,
     key: key === null ? null : Buffer.from(key),
     value: value === null ? null : Buffer.from(value),
-    headers: runAtMs === undefined ? [] : [{ key: RUN_AT_HEADER, value: Buffer.from(`${runAtMs}`) }],
+    headers: Object.entries({ [RUN_AT_HEADER]: runAtMs, [JOB_HEADER.priority]: priority }).flatMap(([name, text]) =>
+      text === undefined ? [] : [{ key: name, value: Buffer.from(`${text}`) }],
+    ),
   }));
 }
 

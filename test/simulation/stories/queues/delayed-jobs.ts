@@ -1,4 +1,5 @@
 /** A delayed job is neither early nor lost, whatever happens while it waits. */
+import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
 import { WORK_SIZES } from '../../../../src/std/work-budgets.ts';
 import { confirmRetention } from '../../cluster/confirm-retention.ts';
 import { DAY_MS, HOUR_MS } from '../../cluster/queues/broker-clocks.ts';
@@ -96,10 +97,11 @@ export async function dueJobsTakeTurns(seed: number): Promise<void> {
   for (const offset of [0, 3, 1, 4, 2, 5]) await stage.work([offset], 'accept');
 }
 
-/** Without a worker, the leader stops reading at a backlog of due jobs, and so has not seen the scheduled one after it. */
+/** Without a worker and without notes, the leader stops reading at a backlog of due jobs, and so has not seen the scheduled one after it. */
 export async function dueJobsStayInLog(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   cluster.budgets = { sizes: { ...WORK_SIZES, jobsReadAhead: 2 }, raft: {}, overrides: {} };
+  for (const node of cluster.nodes) node.highestFeatureLevel = FLOOR_LEVEL;
   const stage = await QueueStage.form(cluster, { ordersByKey: true }, DELAYS);
   await stage.takeNothing(await stage.newMember());
   await stage.addJobs(...Array.from({ length: 30 }, (_, at) => ({ key: `${at}`, runAtMs: stage.nowMs + 1_000 })));

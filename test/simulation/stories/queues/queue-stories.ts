@@ -1,5 +1,6 @@
 import { jobsAddedOnce, queueOpensPastFrozenBroker } from './added-jobs.ts';
 import { grownQueue, resetQueue, workerKeepsGroupConfigs } from './administered-queues.ts';
+import { CANCEL_STORIES } from './cancelled-jobs.ts';
 import { DEAD_JOB_STORIES } from './dead-jobs.ts';
 import * as delayedJobs from './delayed-jobs.ts';
 import * as heldKeys from './held-keys.ts';
@@ -27,6 +28,7 @@ import { recreatedQueue } from './recreated-queue.ts';
 import * as repeatingJobs from './repeating-jobs.ts';
 import * as sharedConnections from './shared-connections.ts';
 import { offlineDeadLetterTopic, unfitDeadLetterTopic } from './stalled-dead-letters.ts';
+import * as urgentJobs from './urgent-jobs.ts';
 import {
   brokenWorker,
   burstOfJobs,
@@ -39,6 +41,7 @@ import { blockedWorker, crashingJob, jobEndsInOutage, lostLeaseResponse, stalled
 import { workerUnderFault } from './worker-under-fault.ts';
 
 export const QUEUE_STORIES = {
+  ...CANCEL_STORIES,
   ...DEAD_JOB_STORIES,
   ...delayedJobs,
   ...heldKeys,
@@ -48,6 +51,7 @@ export const QUEUE_STORIES = {
   ...orderedJobs,
   ...repeatingJobs,
   ...sharedConnections,
+  ...urgentJobs,
   backoffAcrossFailover,
   blockedWorker,
   brokenWorker,
