@@ -3,7 +3,8 @@
  * of 200 bytes. Flotilla has one partition on three brokers. Redis is one server with `appendfsync always`.
  * `add` compares 100 concurrent calls of `add` with BullMQ's, and `add-ids` does so with a new id for each job.
  * `ordered` compares `orderByKey` with no order, and `baseline` compares a plain topic and group with those of another build.
- * For `delayed` and `lateness`, see queue-delays.ts.
+ * `priorities` is like `bullmq`, and gives each job one of three priorities at random.
+ * For `delayed` and `lateness`, see queue-delays.ts, and for `urgent` and `by-id`, queue-control.ts.
  */
 
 import { execFileSync, spawn } from 'node:child_process';
@@ -17,6 +18,7 @@ import { Argument } from 'commander';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { expectNone } from '../../src/client/request-error.ts';
 import { createTopic } from '../../src/client/topics.ts';
+import { PRIORITIES } from '../../src/kafka-protocol/job-kinds.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import type * as Queue from '../../src/queue/queue.d.cts';
@@ -26,6 +28,7 @@ import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.
 import { type Figures, inTurns } from './in-turns.ts';
 import { HEAP_ARGUMENTS } from './live-heap.ts';
 import { rssMegabytesOf } from './machine.ts';
+import { measureCallsById, measureUrgency } from './queue-control.ts';
 import { againstDelayed, measureLateness } from './queue-delays.ts';
 import {
   addJobs,
@@ -53,6 +56,9 @@ const command = clusterCommand('queue')
       'baseline',
       'delayed',
       'lateness',
+      'priorities',
+      'urgent',
+      'by-id',
     ]),
   )
   .option('--rounds <N>', 'runs of each side', Number, 3)
@@ -122,6 +128,15 @@ function fill(cluster: BenchCluster, jobs: number): Promise<void> {
   });
 }
 
+function anyRank(): number {
+  return Math.floor(Math.random() * PRIORITIES.length);
+}
+
+async function fillWithPriorities({ bootstrap: brokers }: BenchCluster, jobs: number): Promise<void> {
+  await using queue = await openQueue({ brokers, topic: 'jobs' });
+  await addJobs(queue, jobs, () => ({ value: VALUE, priority: PRIORITIES[anyRank()] }));
+}
+
 /** Each run has a new group, which faces the whole backlog. */
 function runFlotilla({ bootstrap: brokers }: BenchCluster, backlog: number): Promise<Figures> {
   return rateOf(backlog, (handler) =>
@@ -129,12 +144,16 @@ function runFlotilla({ bootstrap: brokers }: BenchCluster, backlog: number): Pro
   );
 }
 
-async function againstBullmq(cluster: BenchCluster, measured: 'worker' | 'add' | 'add-ids'): Promise<void> {
+async function againstBullmq(
+  cluster: BenchCluster,
+  measured: 'worker' | 'priorities' | 'add' | 'add-ids',
+): Promise<void> {
   const program = join(TOOLS, 'redis-server');
   if (!existsSync(program)) execFileSync(join(ROOT, 'scripts/bench/install-bullmq.sh'), [TOOLS], { stdio: 'inherit' });
   const require = createRequire(program);
   const bullmq = require('bullmq');
   console.error(`BullMQ ${require('bullmq/package.json').version}, ${execFileSync(program, ['--version'])}`);
+  const hasPriorities = measured === 'priorities';
   const connection = { host: '127.0.0.1', port: options.port + 10 };
   // A rewrite of the log would run beside the measurements.
   const settings = {
@@ -155,15 +174,15 @@ async function againstBullmq(cluster: BenchCluster, measured: 'worker' | 'add' |
     await until(() => `${redis.stdout.read()}`.includes('Ready to accept'), 30_000);
     const runBullmq = async (): Promise<Figures> => {
       const queue = new bullmq.Queue('jobs', { connection, defaultJobOptions: { removeOnComplete: true } });
-      while ((await queue.getWaitingCount()) < options.jobs / 10)
-        await queue.addBulk(Array(BATCH_JOBS).fill({ name: 'job', data: VALUE }));
+      const newJob = () => ({ name: 'job', data: VALUE, opts: hasPriorities ? { priority: 1 + anyRank() } : {} });
+      while ((await queue.count()) < options.jobs / 10) await queue.addBulk(Array.from({ length: BATCH_JOBS }, newJob));
       await queue.close();
       return rateOf(options.jobs / 10, async (handler) => {
         const worker = new bullmq.Worker('jobs', handler, { connection, concurrency: CONCURRENCY });
         return { stop: () => worker.close() };
       });
     };
-    if (measured !== 'worker') {
+    if (measured === 'add' || measured === 'add-ids') {
       let ids = 0;
       const newId = (): string | undefined => (measured === 'add-ids' ? `order-${ids++}` : undefined);
       return await inTurns(options.rounds, {
@@ -177,7 +196,7 @@ async function againstBullmq(cluster: BenchCluster, measured: 'worker' | 'add' |
         },
       });
     }
-    await fill(cluster, options.jobs);
+    await (hasPriorities ? fillWithPriorities : fill)(cluster, options.jobs);
     await inTurns(options.rounds, { BullMQ: runBullmq, Flotilla: () => runFlotilla(cluster, options.jobs) });
   } finally {
     redis.kill('SIGKILL');
@@ -232,6 +251,9 @@ const COMPARISONS: Record<string, (cluster: BenchCluster) => Promise<void>> = {
   bullmq: (cluster) => againstBullmq(cluster, 'worker'),
   add: (cluster) => againstBullmq(cluster, 'add'),
   'add-ids': (cluster) => againstBullmq(cluster, 'add-ids'),
+  priorities: (cluster) => againstBullmq(cluster, 'priorities'),
+  urgent: (cluster) => measureUrgency(cluster, options),
+  'by-id': (cluster) => measureCallsById(cluster, options),
   ordered: againstOrdered,
   baseline: againstBaseline,
   delayed: (empty) =>

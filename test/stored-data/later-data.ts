@@ -9,6 +9,7 @@ import { describeAclsApi } from '../../src/kafka-protocol/messages/describe-acls
 import { describeClientQuotasApi } from '../../src/kafka-protocol/messages/describe-client-quotas.ts';
 import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messages/describe-user-scram-credentials.ts';
 import { incrementalAlterConfigsApi } from '../../src/kafka-protocol/messages/incremental-alter-configs.ts';
+import { writeCancelledJobs } from './cancelled-jobs.ts';
 import { writeConsumerGroup } from './consumer-group-data.ts';
 import { writeDelayedJobs } from './delayed-job-data.ts';
 import { writeKeptJobs } from './kept-jobs.ts';
@@ -46,6 +47,7 @@ export const SINCE = {
   delayedJobs: 16,
   abortBlocks: 17,
   keptJobs: 18,
+  cancelledJobs: 18,
   copiedLetters: 18,
   previousTicks: 18,
   jobIds: 17,
@@ -88,6 +90,7 @@ export async function writeLater(
   if (level >= SINCE.delayedJobs) await writeDelayedJobs(port, part);
   if (level >= SINCE.jobIds) await writeQueue(port, part);
   if (level >= SINCE.keptJobs) await writeKeptJobs(port, part);
+  if (level >= SINCE.cancelledJobs) await writeCancelledJobs(port, part);
   if (level >= SINCE.copiedLetters) await writeLetters(port, part);
   if (level >= SINCE.previousTicks && part === 'last') await writeRememberedTick(port);
   if (level >= SINCE.inertClusterConfigs) await setInertConfig(port, part);

@@ -15,6 +15,7 @@ import { readDeletions } from '../../src/broker/salvage/deletions-file.ts';
 import { NodeDisk } from '../../src/node/disk/node-disk.ts';
 import { builtFile } from '../support/build.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
+import { readCancelledJobs } from './cancelled-jobs.ts';
 import { readConsumerGroups } from './consumer-group-data.ts';
 import { packDirectory } from './data-archive.ts';
 import { readDelayedJobs } from './delayed-job-data.ts';
@@ -159,6 +160,7 @@ const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 const consumers = level >= SINCE.consumerGroups ? await readConsumerGroups(PORT) : undefined;
 const shares = level >= SINCE.shareGroups ? await readShareGroups(PORT) : undefined;
 const delayed = level >= SINCE.delayedJobs ? await readDelayedJobs(PORT) : undefined;
+const cancelled = level >= SINCE.cancelledJobs ? await readCancelledJobs(PORT) : undefined;
 const keptJobs = level >= SINCE.keptJobs ? await readKeptJobs(PORT) : undefined;
 const letters = level >= SINCE.copiedLetters ? await readLetters(PORT) : undefined;
 const queues = level >= SINCE.jobIds ? await readQueues(PORT) : undefined;
@@ -172,6 +174,6 @@ const deletions =
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, keptJobs, letters, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, keptJobs, cancelled, letters, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

@@ -15,6 +15,7 @@ import { NodeDisk } from '../../src/node/disk/node-disk.ts';
 import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
+import { readCancelledJobs } from './cancelled-jobs.ts';
 import { type ConsumerGroupData, readConsumerGroups } from './consumer-group-data.ts';
 import { unpackDirectory } from './data-archive.ts';
 import { fetchFreeJobs, readDelayedJobs } from './delayed-job-data.ts';
@@ -75,6 +76,7 @@ describe.each(levels)('version %i', (level) => {
     delayed,
     queues,
     keptJobs,
+    cancelled,
     letters,
     schemas,
     paused = [],
@@ -89,6 +91,7 @@ describe.each(levels)('version %i', (level) => {
     delayed?: unknown[];
     queues?: unknown[];
     keptJobs?: unknown[];
+    cancelled?: unknown[];
     letters?: unknown[];
     schemas?: unknown[];
     paused?: string[];
@@ -125,6 +128,7 @@ describe.each(levels)('version %i', (level) => {
     if (delayed) expect(await readDelayedJobs(cluster.kafkaPort(1))).toEqual(delayed);
     if (queues) expect(await readQueues(cluster.kafkaPort(1))).toEqual(queues);
     if (letters) expect(await readLetters(cluster.kafkaPort(1))).toEqual(letters);
+    if (cancelled) expect(await readCancelledJobs(cluster.kafkaPort(1))).toEqual(cancelled);
     if (keptJobs) expect(await readKeptJobs(cluster.kafkaPort(1))).toEqual(keptJobs);
     if (schemas) expect(await readSchemas(cluster.kafkaPort(1))).toEqual(schemas);
     if (security === undefined) return;

@@ -91,7 +91,7 @@ export class SharePartition {
     this.#backoffs = new Backoffs(host, (range) =>
       this.#makeReady(range, range.value.deliveries, range.value.details.isSuspect),
     );
-    this.#withheld = new WithheldJobs(host);
+    this.#withheld = new WithheldJobs(host, this.#inDelivery);
     this.#retries = { offsets: new OffsetRanges(), source };
     this.#suspects = { offsets: new OffsetRanges(), source };
     this.#proposer = new ShareProposer(host, (settlements) => this.#didSettle(settlements));
@@ -283,8 +283,7 @@ export class SharePartition {
 
   /** The jobs that were cancelled on their way leave the delivery. */
   deliver(delivery: Delivery): void {
-    this.#end(delivery);
-    const cancelled = delivery.ranges.flatMap((range) => this.#withheld.cancelledIn(range));
+    const cancelled = this.#end(delivery);
     delivery.withdraw(cancelled);
     void this.#finish(cancelled, 'skipped');
     for (const range of this.#locksFor(delivery, delivery.isForWorker ? 'lease' : 'plain'))
@@ -466,9 +465,11 @@ export class SharePartition {
     }));
   }
 
-  #end({ ranges, size }: Delivery): void {
+  /** Returns the jobs that were cancelled before their lease. */
+  #end({ ranges, size }: Delivery): readonly OffsetRange[] {
     const taken = ranges.flatMap((range) => this.#inDelivery.take(range));
     assert(sizeOf(taken) === size, 'A delivery to a share group has ended twice');
+    return this.#withheld.endDelivery(ranges);
   }
 
   #finish(

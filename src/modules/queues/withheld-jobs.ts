@@ -2,7 +2,7 @@
  * The jobs that a fetch must pass over: cancelled ones, and successors whose predecessors have not ended. Apply decides
  * about both, so the leader checks each job when its turn comes.
  */
-import { OffsetRanges, sizeOf, spanOf } from '../../broker/partition/shares/offset-ranges.ts';
+import { OffsetRanges, type OffsetsView, sizeOf, spanOf } from '../../broker/partition/shares/offset-ranges.ts';
 import type { ShareObserver } from '../../broker/partition/shares/share-state.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
 import type { ShareHost } from './share-host.ts';
@@ -15,11 +15,15 @@ export class WithheldJobs implements ShareObserver {
   /** The successors whose turn has come. */
   readonly successors = new OffsetRanges<true>();
   readonly #host: ShareHost;
-  #cancelled: OffsetRange[] = [];
-  #freed: OffsetRange[] = [];
+  readonly #inDelivery: OffsetsView<true>;
+  readonly #cancelled: OffsetRange[] = [];
+  readonly #freed: OffsetRange[] = [];
+  /** The jobs on their way that were cancelled after their lease. The caller hears that they run, so they do. */
+  readonly #promised = new OffsetRanges<true>();
 
-  constructor(host: ShareHost) {
+  constructor(host: ShareHost, inDelivery: OffsetsView<true>) {
     this.#host = host;
+    this.#inDelivery = inDelivery;
     host.state.observer = this;
   }
 
@@ -29,6 +33,8 @@ export class WithheldJobs implements ShareObserver {
   }
 
   didCancel(offset: number): void {
+    const isLeased = this.#host.state.unfinished.at(offset)?.outcome === 'leased';
+    if (isLeased && this.#inDelivery.at(offset)) this.#promised.set(spanOf(offset), true);
     this.#cancelled.push(spanOf(offset));
   }
 
@@ -44,6 +50,14 @@ export class WithheldJobs implements ShareObserver {
   /** Those of {@link successors} that no longer wait. */
   takeFreed(): readonly OffsetRange[] {
     return this.#freed.splice(0).flatMap((span) => this.successors.take(span));
+  }
+
+  /** To be called when these jobs are no longer on their way. Returns those that must not arrive. */
+  endDelivery(ranges: readonly OffsetRange[]): readonly OffsetRange[] {
+    const withdrawn = new OffsetRanges<true>();
+    for (const span of ranges.flatMap((range) => this.cancelledIn(range))) withdrawn.set(span, true);
+    for (const span of ranges.flatMap((range) => this.#promised.take(range))) withdrawn.take(span);
+    return withdrawn.all;
   }
 
   cancelledIn(range: OffsetRange): OffsetRange[] {

@@ -133,6 +133,7 @@ export class JobIds {
     const jobs = all.filter((each) => this.#stageOf(each) !== 'ended');
     const running = jobs.find((each) => this.#stageOf(each) === 'running');
     for (const { offset, runAtMs } of jobs) {
+      if (this.#cancelled.offsets.at(offset)) continue;
       this.#cancelled.add(offset, running !== undefined);
       for (const group of this.#progress.groups)
         if (!group.isFinished(offset, runAtMs)) group.noteCancelled(offset, runAtMs);

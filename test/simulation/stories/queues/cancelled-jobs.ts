@@ -72,7 +72,7 @@ async function cancelledAfterRestore(seed: number): Promise<void> {
   await expectTheRest(heir);
 }
 
-/** Each cancellation races with a fetch, and sometimes the leader loses power. The caller must hear of each start. */
+/** Each cancellation races with a fetch, and sometimes the leader loses power. The caller hears whether the job has started. */
 async function cancelRacesWithFetch(seed: number): Promise<void> {
   const { cluster, stage, queue } = await form(seed);
   const { time, random } = cluster;
@@ -84,7 +84,7 @@ async function cancelRacesWithFetch(seed: number): Promise<void> {
       return process.sleep(50);
     }),
   );
-  const cancelled: number[] = [];
+  const [cancelled, running]: [number[], number[]] = [[], []];
   for (let round = 0; round < 60; round++) {
     process.worker!.pause();
     await time.runFor(100);
@@ -98,11 +98,18 @@ async function cancelRacesWithFetch(seed: number): Promise<void> {
       leader.start();
     }
     if ((await cluster.step(outcome)) === 'cancelled') cancelled.push(offset);
+    else if (round % 20 !== 19) running.push(offset);
+    await time.runFor(20);
   }
   await stage.untilFinished(60);
   expectSame(
     'The cancelled jobs that have started',
     cancelled.filter((offset) => started.has(offset)),
+    [],
+  );
+  expectSame(
+    'The running jobs that have not started',
+    running.filter((offset) => !started.has(offset)),
     [],
   );
   expectSame('Both sides have won', [cancelled.length > 0, started.size > 0], [true, true]);

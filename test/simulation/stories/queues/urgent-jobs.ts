@@ -19,7 +19,11 @@ async function formBacklog(seed: number, ordersByKey: boolean, priority?: 'low')
 export async function urgentJobsPassBacklog(seed: number): Promise<void> {
   const stage = await formBacklog(seed, seed % 2 === 0);
   const { cluster } = stage;
-  await stage.addJobs({ priority: 'high' }, { priority: 'high' }, { runAtMs: stage.nowMs + 4_000 });
+  await stage.addJobs(
+    { priority: 'high' },
+    { priority: 'high' },
+    ...[4_000, 3_600_000].map((delayMs) => ({ runAtMs: stage.nowMs + delayMs })),
+  );
   await cluster.time.runFor(200);
   await stage.work([BACKLOG], 'accept');
   const { leader } = stage;
