@@ -474,6 +474,12 @@ describe('the packed package', () => {
     );
   });
 
+  it("passes the example that waits for a job's result", async () => {
+    cpSync(join(installed, 'examples/queue-result'), join(project, 'results'), { recursive: true });
+    const tested = run(process.execPath, ['results/results.test.js'], { cwd: project, env, timeout: 60_000 });
+    expect((await tested.catch((error: { stdout: string }) => error)).stdout).toMatch(/ pass 3$/m);
+  });
+
   it.each([
     ['without', ''],
     ['with', "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);"],
