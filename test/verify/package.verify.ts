@@ -157,7 +157,7 @@ describe.each(Object.entries(MANAGERS))('%s', (name, { program, runner, gitUrl =
   });
 });
 
-test.each(['testing/vitest', 'testing/jest', 'testing/node-test', 'testing/nestjs', 'queue-tracing'])(
+test.each(['testing/vitest', 'testing/jest', 'testing/node-test', 'testing/nestjs', 'queue-tracing', 'queue-nestjs'])(
   'the example %s passes',
   async (name) => {
     const project = createProject();
