@@ -15,7 +15,7 @@ export const JOB_EXCERPT_BYTES = 512;
 export const JOBS_ACTIONS = [
   /** Names the share groups that have started in the partition. */
   'groups',
-  /** Returns up to `limit` jobs in one `state`, from `offset` on. */
+  /** Returns up to `limit` jobs in one `state` that match the filters, from `offset` on. */
   'list',
   /** Returns the job at `offset`. */
   'describe',
@@ -109,6 +109,14 @@ export const jobsApi = defineApi({
     ),
     /** Appends a copy even if it may undo later records of its key. */
     isForced: bool('0+', { tag: 1, default: false }),
+    /** The whole key that a listed job must have. It needs Read on the topic. */
+    key: bytes('0+', { ...nullable, tag: 2 }),
+    /** The same for the job's id. */
+    id: bytes('0+', { ...nullable, tag: 3 }),
+    /** The earliest time at which a listed job may be due, or -1. Only for the state `scheduled`. */
+    dueFromMs: int64('0+', { tag: 4, default: -1 }),
+    /** The time before which it must be due, or -1. */
+    dueUntilMs: int64('0+', { tag: 5, default: -1 }),
   },
   response: {
     throttleTimeMs: int32('0+', { default: 0 }),
@@ -144,6 +152,8 @@ export const jobsApi = defineApi({
     nextOffset: int64('0+', { default: -1 }),
     /** One for each letter. The leader may stop early, and the client then sends the rest again. */
     outcomes: array('0+', 'string', { default: [] }),
+    /** Confirms that the list has only jobs that match. A broker skips the tagged fields that it does not know. */
+    isFiltered: bool('0+', { tag: 0, default: false }),
   },
 });
 
@@ -151,6 +161,15 @@ export type JobsRequest = RequestOf<typeof jobsApi>;
 export type JobsResponse = DecodedResponseOf<typeof jobsApi>;
 export type NamedLetter = JobsRequest['letters'][number];
 export type CopiedRecord = JobsRequest['records'][number];
+export type ListFilter = Pick<JobsRequest, 'key' | 'id' | 'dueFromMs' | 'dueUntilMs'>;
+
+export function filtersByContent({ key, id }: ListFilter): boolean {
+  return key !== null || id !== null;
+}
+
+export function filtersByTime({ dueFromMs, dueUntilMs }: ListFilter): boolean {
+  return dueFromMs >= 0 || dueUntilMs >= 0;
+}
 
 /** Tells a letter's record from another one that has taken over its offset. */
 export function contentChecksum({ key, value }: Pick<LogRecord, 'key' | 'value'>): number {

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
 import { describeGroup } from '../../src/client/admin/groups.ts';
 import { sharePositions } from '../../src/client/admin/share-offsets.ts';
@@ -15,11 +15,13 @@ import type { Selection } from '../../src/client/operations/jobs/dead-jobs.ts';
 import { describeJob } from '../../src/client/operations/jobs/describe-job.ts';
 import { handleDeadJobs } from '../../src/client/operations/jobs/handle-dead-jobs.ts';
 import type { Place, StateWithList } from '../../src/client/operations/jobs/job.ts';
-import { listJobs } from '../../src/client/operations/jobs/list-jobs.ts';
+import { type JobFilter, NO_REASON } from '../../src/client/operations/jobs/job-filter.ts';
+import { type JobPage, listJobs } from '../../src/client/operations/jobs/list-jobs.ts';
 import { markLetters } from '../../src/client/operations/jobs/mark-letters.ts';
 import { partitionForKey } from '../../src/client/partition-for-key.ts';
 import { deleteRecords } from '../../src/client/topics.ts';
 import { DEAD_LETTER_HEADER } from '../../src/kafka-protocol/dead-letter-headers.ts';
+import { jobsApi } from '../../src/kafka-protocol/jobs-api.ts';
 import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
 import type { Handler } from '../../src/queue/queue.d.cts';
 import { openQueue, RejectJobError, RetryJobError } from '../../src/queue/queue.ts';
@@ -52,6 +54,8 @@ async function queueWith(handler: Handler, options: Parameters<typeof clusterFor
     queue,
     worker,
     list,
+    find: async (state: StateWithList, filter: JobFilter, limit = 100, from?: Place) =>
+      listJobs(client, await group(), { state, limit, from, filter, signal }),
     dead: async () => (await list('dead')).jobs.map(({ offset }) => offset),
     finish: (lag = 0) => cluster.waitForLag('mailer', lag, { timeout: '60s' }),
     describe: async (offset: number) => describeJob(client, await group(), { ...EMAILS, offset }, signal),
@@ -130,6 +134,96 @@ test('the pages of a list have each job once, across partitions', async () => {
     expect(pages.map((page) => page.jobs.length)).toEqual([3, 3, 1]);
     expect(pages.flatMap((page) => page.jobs)).toEqual((await list(state)).jobs);
   }
+});
+
+const offsetsIn = (page: JobPage): number[] => page.jobs.map(({ offset }) => offset);
+
+test('each list is filtered by the whole key and the whole id', async () => {
+  const slow = new EventEmitter();
+  const { queue, list, find, flotilla } = await queueWith(async ({ value }) => {
+    if (`${value}` === 'dead') throw new RejectJobError('No mailbox');
+    if (`${value}` === 'retrying') throw new RetryJobError('Busy', { delayMs: 3_600_000 });
+    await once(slow, 'end');
+  });
+  onTestFinished(() => void slow.emit('end'));
+  // The keys differ only after the part that a list shows.
+  const long = 'k'.repeat(600);
+  const keys = [`${long}a`, `${long}b`, `${long}a`, null, `${long}a`];
+  const states = ['dead', 'retrying', 'scheduled', 'running'] as const;
+  for (const value of states)
+    await queue.add(
+      keys.map((key, at) => ({ key, value, id: `${value}-${at}`, delayMs: value === 'scheduled' ? 3_600_000 : 0 })),
+    );
+  for (const [at, state] of states.entries()) {
+    await expect.poll(async () => (await list(state)).jobs, { timeout: 30_000 }).toHaveLength(5);
+    const found = async (filter: JobFilter) =>
+      offsetsIn(await find(state, filter))
+        .map((offset) => offset - 5 * at)
+        .sort();
+    expect(await found({ key: `${long}a` }), state).toEqual([0, 2, 4]);
+    expect(await found({ id: `${state}-3` }), state).toEqual([3]);
+    for (const filter of [{ key: long }, { key: '' }, { id: state }, { key: `${long}a`, id: `${state}-1` }])
+      expect(await found(filter), state).toEqual([]);
+    const first = await find(state, { key: `${long}a` }, 1);
+    const rest = await find(state, { key: `${long}a` }, 2, first.next!);
+    expect([[...first.jobs, ...rest.jobs], rest.next]).toEqual([(await find(state, { key: `${long}a` })).jobs, null]);
+  }
+  expect(await flotilla('jobs list mailer --state retrying --id retrying-3')).toMatch(
+    /REASON\nemails-0@8 [^\n]*\nexit 0/,
+  );
+  expect(await flotilla('jobs discard mailer --id dead-1 --execute')).toContain('Discarded 1 dead job');
+  expect(await flotilla('jobs discard mailer --id dead-2 --all')).toMatch(/cannot be used with.*exit [12]/s);
+});
+
+test('scheduled jobs are filtered by their due time', async () => {
+  const { queue, find, flotilla } = await queueWith(() => {});
+  const nowMs = Date.now();
+  const inHours = (hours: number): number => nowMs + hours * 3_600_000;
+  await queue.add([5, 1, 3, 2].map((hours) => ({ value: 'mail', runAt: new Date(inHours(hours)) })));
+  expect(offsetsIn(await find('scheduled', { dueFromMs: inHours(2), dueUntilMs: inHours(5) }))).toEqual([2, 3]);
+  const list = (words: string) => flotilla(`jobs list mailer --state ${words}`);
+  expect(await list('scheduled --due-until 90m')).toMatch(/DUE\nemails-0@1 [^\n]*\nexit 0/);
+  expect(await list(`scheduled --due-from ${new Date(inHours(4)).toISOString()}`)).toMatch(
+    /DUE\nemails-0@0 [^\n]*\nexit 0/,
+  );
+  expect(await list('scheduled --due-from 2h --due-until 1h')).toContain('--due-until must be after --due-from');
+  expect(await list('dead --due-until 1h')).toContain('--due-until needs --state scheduled');
+  expect(await list('running --reason 503')).toContain('--reason needs --state dead');
+});
+
+test('the jobs of a leader that skips the filters are not passed off as matches', async () => {
+  const { client, queue, list, find } = await queueWith(() => {});
+  await queue.add(jobs('a', 'b').map((job) => ({ ...job, delayMs: 3_600_000 })));
+  const askLeader = client.askLeader.bind(client);
+  const skipped = { key: null, id: null, dueFromMs: -1, dueUntilMs: -1 };
+  vi.spyOn(client, 'askLeader').mockImplementation((topic, partition, request) =>
+    askLeader(
+      topic,
+      partition,
+      request.api.key === jobsApi.key
+        ? { ...request, body: { ...(request.body as object), ...skipped } as never }
+        : request,
+    ),
+  );
+  expect(await list('scheduled')).toMatchObject({ jobs: [{}, {}], problems: [] });
+  for (const filter of [{ key: 'key 0' }, { id: 'a' }, { dueFromMs: 0 }, { dueUntilMs: 0 }])
+    expect(await find('scheduled', filter)).toMatchObject({
+      jobs: [],
+      problems: [expect.stringContaining('emails-0 cannot filter')],
+    });
+});
+
+test('a reason is found in any case, or by its row among the failures', async () => {
+  const { cluster, queue, find, finish } = await queueWith(outage().handler);
+  await queue.add(jobs('Status 503 for order-1', 'Status 404 for order-2', 'Status 503 for order-3', 'Timeout'));
+  await finish();
+  const found = async (filter: JobFilter) => offsetsIn(await find('dead', filter)).sort();
+  expect(await found({ reason: 'tIMEOUT' })).toEqual([3]);
+  expect(await found({ reasonLike: 'Status 503 for order-3' })).toEqual([0, 2]);
+  const letter = (await cluster.records(DLQ)).find(({ value }) => value === 'Timeout')!;
+  const { [DEAD_LETTER_HEADER.reason]: _, ...headers } = letter.headers;
+  await cluster.produce(DLQ, [{ ...letter, value: 'of a worker that gives no reasons', headers }]);
+  expect((await find('dead', { reasonLike: NO_REASON })).jobs).toMatchObject([{ letter: { offset: 4 } }]);
 });
 
 test('dead jobs are chosen by offset, key or reason, and neither a retry nor a resend repeats the other', async () => {
@@ -311,7 +405,7 @@ test('content and changes need Read', async () => {
     throw `${value}` === 'later' ? new RetryJobError('Busy', { delayMs: 3_600_000 }) : new RejectJobError('No');
   };
   const log = (line: string) => void lines.push(line);
-  const { client, queue, worker, list, handle, resend, finish } = await queueWith(handler, { properties, log });
+  const { client, queue, worker, list, find, handle, resend, finish } = await queueWith(handler, { properties, log });
   await queue.add(jobs('a', 'b', 'later'));
   await finish(1);
   await worker.stop();
@@ -320,6 +414,9 @@ test('content and changes need Read', async () => {
   const write = { resourceType: 2, resourceName: 'emails', principal: 'User:*', host: '*', operation: 4 };
   await client.ask({ api: createAclsApi, body: { creations: [{ ...write, permissionType: 3 }] } });
   expect((await list('retrying')).jobs).toMatchObject([{ offset: 2, attempts: 1, reason: null, content: null }]);
+  for (const filter of [{ key: 'key 0' }, { id: 'a' }])
+    await expect(find('retrying', filter)).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
+  expect(await find('scheduled', { dueFromMs: 0 })).toMatchObject({ problems: [] });
   await expect(handle('retried')).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
   await expect(resend()).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED');
 });
@@ -330,6 +427,7 @@ test('malformed requests are rejected with the name of the field', async () => {
   for (const [request, message] of [
     [{ action: 'list', state: 'running', limit: 501 }, 'Limit must be'],
     [{ action: 'list', state: 'dead', limit: 1 }, 'State must be'],
+    [{ action: 'list', state: 'running', limit: 1, dueUntilMs: 1 }, 'need the state scheduled'],
     [{ action: 'describe', offset: -1 }, 'Offset'],
     [{ action: 'mark', how: 'retried', letters: [letter, letter] }, 'must ascend'],
     [{ action: 'mark', how: 'lost', letters: [letter] }, 'How must be'],

@@ -22,9 +22,9 @@ const HANDLING = v.object({ group: NAME, how: v.picklist(['retried', 'discarded'
 export const JOB_ACTIONS = {
   jobs: question(
     v.object({ group: NAME, state: v.picklist(STATES_WITH_LISTS), from: v.optional(PLACE), selection: SELECTION }),
-    ({ group, ...page }, context) =>
+    ({ group, selection: filter, ...page }, context) =>
       inGroup(group, context, async (client, jobGroup) => {
-        const request = { ...page, limit: PAGE_JOBS, searchMsMax: SEARCH_MS_MAX, signal: context.signal };
+        const request = { ...page, filter, limit: PAGE_JOBS, searchMsMax: SEARCH_MS_MAX, signal: context.signal };
         const { jobs, ...rest } = await listJobs(client, jobGroup, request);
         return { ...rest, jobs: jobs.map(jobRow) };
       }),

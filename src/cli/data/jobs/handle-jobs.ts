@@ -2,16 +2,16 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts';
 import { openJobGroup } from '../../../client/operations/jobs/ask-jobs.ts';
 import { type Handled, handleDeadJobs } from '../../../client/operations/jobs/handle-dead-jobs.ts';
+import type { DeadJobFilter } from '../../../client/operations/jobs/job-filter.ts';
 import { counted } from '../../../std/counted.ts';
 import type { ConnectionOptions } from '../../connection-options.ts';
 import { print, printable, printProblem, progress } from '../../terminal.ts';
 import { onInterrupt } from '../on-interrupt.ts';
+import { filterOf } from './filter-options.ts';
 import { type JobName, placeOf } from './job-names.ts';
 import { jobJson, jobTable } from './job-table.ts';
 
-export interface HandleOptions extends ConnectionOptions {
-  readonly key?: string;
-  readonly reason?: string;
+export interface HandleOptions extends ConnectionOptions, DeadJobFilter {
   readonly all?: boolean;
   readonly execute?: boolean;
   readonly force?: boolean;
@@ -31,7 +31,7 @@ const WORDS = {
 
 export async function handleJobs(client: KafkaClient, task: Task, options: HandleOptions): Promise<void> {
   const { verb, group, names } = task;
-  const { key, reason, execute = false, force: isForced, json } = options;
+  const { execute = false, force: isForced, json } = options;
   const { how, doing } = WORDS[verb];
   const jobGroup = await openJobGroup(client, group);
   const jobs = names.length === 0 ? undefined : names.map((name) => placeOf(name, jobGroup));
@@ -39,7 +39,7 @@ export async function handleJobs(client: KafkaClient, task: Task, options: Handl
   const { signal } = interrupt;
   if (execute) onInterrupt(() => interrupt.abort());
   progress(`${execute ? doing : 'Reading'} the dead jobs`);
-  const selection = { jobs, key, reason };
+  const selection = { jobs, ...filterOf('dead', options) };
   const handled = await handleDeadJobs(client, jobGroup, { how, selection, isDryRun: !execute, isForced, signal });
   const { examples, handledBefore, rejected, problems } = handled;
   const isDone = execute && !signal.aborted;

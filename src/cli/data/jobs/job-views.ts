@@ -5,6 +5,7 @@ import { readWhole } from '../../../client/operations/dead-letters/read-letters.
 import { openJobGroup } from '../../../client/operations/jobs/ask-jobs.ts';
 import { type DescribedJob, describeJob } from '../../../client/operations/jobs/describe-job.ts';
 import { type JobState, type Place, placeName, type StateWithList } from '../../../client/operations/jobs/job.ts';
+import { hasFilter } from '../../../client/operations/jobs/job-filter.ts';
 import { listJobs } from '../../../client/operations/jobs/list-jobs.ts';
 import { unlessRejected } from '../../../client/request-error.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
@@ -13,6 +14,7 @@ import { counted } from '../../../std/counted.ts';
 import type { ConnectionOptions } from '../../connection-options.ts';
 import { print, printable, printProblem, progress, style } from '../../terminal.ts';
 import { readable } from '../record-line.ts';
+import { type FilterOptions, filterOf } from './filter-options.ts';
 import { type JobName, placeOf } from './job-names.ts';
 import { jobJson, jobTable, timeText } from './job-table.ts';
 
@@ -20,28 +22,26 @@ export interface ShowOptions extends ConnectionOptions {
   readonly json: boolean;
 }
 
-export interface ListOptions extends ShowOptions {
+export interface ListOptions extends ShowOptions, FilterOptions {
   readonly state: StateWithList;
   readonly limit: number;
   readonly from?: Place;
-  readonly key?: string;
-  readonly reason?: string;
 }
 
 const SINCE: Partial<Record<JobState, string>> = { running: 'Started', retrying: 'Failed', dead: 'Died' };
 const NEVER = new AbortController().signal;
 
 export async function showJobs(client: KafkaClient, group: string, options: ListOptions): Promise<void> {
-  const { state, limit, from, key, reason, json } = options;
-  const isFiltered = key !== undefined || reason !== undefined;
-  if (isFiltered && state !== 'dead') throw new Error('--key and --reason need --state dead');
+  const { state, limit, from, json } = options;
+  const filter = filterOf(state, options);
   const jobGroup = await openJobGroup(client, group);
   progress(`Searching for ${state} jobs`);
-  const page = { state, limit, from, selection: { key, reason }, signal: NEVER };
+  const page = { state, limit, from, filter, signal: NEVER };
   const { jobs, next, problems } = await listJobs(client, jobGroup, page);
+  const sought = `${from ? 'further ' : ''}${hasFilter(filter) ? 'such ' : ''}${state} jobs`;
   if (json) print(JSON.stringify({ group, state, jobs: jobs.map(jobJson), next: next && placeName(next) }));
   else if (jobs.length > 0) print(jobTable(state, jobs));
-  else print(`Group ${printable(group)} has no ${from ? 'further ' : ''}${isFiltered ? 'such ' : ''}${state} jobs.`);
+  else print(problems.length > 0 ? `No ${sought} were found.` : `Group ${printable(group)} has no ${sought}.`);
   if (!json && next !== null) print(`\nThere are more. For the next page, use --from ${placeName(next)}`);
   for (const problem of problems) printProblem(problem);
 }

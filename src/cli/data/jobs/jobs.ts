@@ -1,7 +1,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type Place, parsePlace, STATES_WITH_LISTS } from '../../../client/operations/jobs/job.ts';
+import { hasFilter } from '../../../client/operations/jobs/job-filter.ts';
 import { addConnectionOptions, withClient } from '../../connection-options.ts';
-import { someText, wholeNumber } from '../../option-values.ts';
+import { wholeNumber } from '../../option-values.ts';
+import { addDueOptions, addFilterOptions, filterOf } from './filter-options.ts';
 import type { HandleOptions } from './handle-jobs.ts';
 import type { JobName } from './job-names.ts';
 import type { ListOptions, ShowOptions } from './job-views.ts';
@@ -16,17 +18,12 @@ export function addJobCommands(program: Command): void {
     .description('see the single jobs of a work queue, and retry or discard dead ones');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(jobs.command(name).description(description)).argument('<GROUP>');
-  const withFilters = (each: Command): Command =>
-    each
-      .option('--key <KEY>', 'only the dead jobs with this key')
-      .option('--reason <TEXT>', 'only the dead jobs whose reason contains this text', someText);
 
-  withFilters(
-    command('list', "list a share group's jobs in one state")
-      .addOption(new Option('--state <STATE>', 'the jobs to list').choices(STATES_WITH_LISTS).makeOptionMandatory())
-      .option('--limit <COUNT>', 'the size of a page', wholeNumber(1, PAGE.max), PAGE.usual)
-      .option('--from <CURSOR>', 'continue where the page before has ended', cursor),
-  )
+  const list = command('list', "list a share group's jobs in one state")
+    .addOption(new Option('--state <STATE>', 'the jobs to list').choices(STATES_WITH_LISTS).makeOptionMandatory())
+    .option('--limit <COUNT>', 'the size of a page', wholeNumber(1, PAGE.max), PAGE.usual)
+    .option('--from <CURSOR>', 'continue where the page before has ended', cursor);
+  addDueOptions(addFilterOptions(list))
     .option('--json', 'print JSON', false)
     .action((group: string, options: ListOptions) =>
       withClient(options, async (client) => (await import('./job-views.ts')).showJobs(client, group, options)),
@@ -41,18 +38,20 @@ export function addJobCommands(program: Command): void {
     ['retry', 'run dead jobs again, in this group only'],
     ['discard', 'give dead jobs up, so that no retry or resend takes them'],
   ] as const) {
-    const handling = withFilters(command(verb, `${description}; a dry run without --execute`));
+    const handling = addFilterOptions(command(verb, `${description}; a dry run without --execute`));
     if (verb === 'retry') handling.option('--force', 'also the jobs that could undo later ones of their keys');
     handling
       .argument('[JOB...]', JOB_HELP, (text: string, before: JobName[] = []) => [...before, jobName(text)])
-      .addOption(new Option('--all', 'all dead jobs of the group').conflicts(['key', 'reason']))
+      .addOption(new Option('--all', 'all dead jobs of the group').conflicts(['key', 'id', 'reason', 'reasonLike']))
       .addOption(new Option('--dry-run', 'only show the jobs (the default)').conflicts('execute'))
       .option('--execute', `${verb} them`)
       .option('--json', 'print JSON', false)
       .action(async (group: string, names: JobName[], options: HandleOptions) => {
-        const isChosen = names.length > 0 || options.key !== undefined || options.reason !== undefined;
+        const isChosen = names.length > 0 || hasFilter(filterOf('dead', options));
         if (isChosen === (options.all === true))
-          throw new Error('Choose the jobs either with their offsets, --key and --reason, or with --all');
+          throw new Error(
+            'Choose the jobs either with their offsets and filters such as --key, --id and --reason, or with --all',
+          );
         const { handleJobs } = await import('./handle-jobs.ts');
         await withClient(options, (client) => handleJobs(client, { verb, group, names }, options));
       });

@@ -5,6 +5,7 @@
 import { limitedReason } from '../../../kafka-protocol/dead-letter-headers.ts';
 import { JOB_HEADER } from '../../../kafka-protocol/job-headers.ts';
 import { JOB_EXCERPT_BYTES, JOBS_MAX, type MarkOutcome } from '../../../kafka-protocol/jobs-api.ts';
+import { LatestFailures } from '../../../kafka-protocol/latest-failures.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { committedOffsets } from '../../admin/group-positions.ts';
 import { resendGroupOf } from '../../admin/resend-group.ts';
@@ -14,20 +15,17 @@ import { requireOffsets } from '../../list-offsets.ts';
 import { sizeOf } from '../../outgoing-record.ts';
 import { unlessRejected } from '../../request-error.ts';
 import { nameOf, partitionsOf, type TopicPartition } from '../../topic-partition.ts';
-import { type Letter, letterOf, Payloads, readWhole } from '../dead-letters/read-letters.ts';
+import { type Letter, letterHeader, letterOf, Payloads, readWhole } from '../dead-letters/read-letters.ts';
 import type { JobGroup } from './ask-jobs.ts';
 import { type Job, type Place, placeName } from './job.ts';
+import { type DeadJobFilter, NO_REASON } from './job-filter.ts';
 import { checkLetters, markLetters } from './mark-letters.ts';
 
 const STEP_BYTES = 4 * 2 ** 20;
 
-/** A job must match all that is given. */
-export interface Selection {
+export interface Selection extends DeadJobFilter {
   /** With a `round`, a job that has died again since then does not match. */
   readonly jobs?: readonly (Place & { readonly round?: number | undefined })[] | undefined;
-  readonly key?: string | undefined;
-  /** A part of the reason. */
-  readonly reason?: string | undefined;
   /** That of one letter and its duplicates. */
   readonly identity?: string | undefined;
 }
@@ -127,7 +125,7 @@ class Finder {
     if (isWanted) this.#step.records++;
     if (isWanted) this.#step.bytes += sizeOf(record);
     const letter = letterOf(record, this.#group);
-    if (letter === undefined || !this.#mayMatch(letter)) return;
+    if (letter === undefined || !this.#mayMatch(letter) || !this.#hasReason(letter, record)) return;
     if (isWanted && this.#seen.has(letter.identity)) this.#step.duplicates++;
     else if (isWanted) this.#step.letters.push(letter);
     this.#seen.add(letter.identity);
@@ -144,7 +142,7 @@ class Finder {
     const dead: DeadJob[] = [];
     for (const letter of online.filter((each) => outcomes.has(each) && !handled.has(each))) {
       const payload = await this.#payloads.of(letter).catch(unlessRejected);
-      if (this.#hasKey(payload)) dead.push({ letter, job: deadJobOf(letter, payload, next) });
+      if (this.#hasKey(payload) && this.#hasId(payload)) dead.push({ letter, job: deadJobOf(letter, payload, next) });
     }
     const unsent = online.filter((letter) => outcomes.get(letter) === 'resent');
     return { dead, handled, unsent, duplicates, offline, next };
@@ -159,13 +157,27 @@ class Finder {
 
   /** Any producer can write such headers, so a letter counts only for a partition that the group reads. */
   #mayMatch(letter: Letter): boolean {
-    const { origin, round, reason, key } = letter;
+    const { origin, round, key } = letter;
     const name = placeName(origin);
     const named = this.#named;
     if (!this.#sources.has(nameOf(origin)) || (key !== null && !this.#hasKey(letter))) return false;
     if ((this.#selection.identity ?? letter.identity) !== letter.identity) return false;
-    if (named !== undefined && (!named.has(name) || (named.get(name) ?? round) !== round)) return false;
-    return (reason ?? '').includes(this.#selection.reason ?? '');
+    return named === undefined || (named.has(name) && (named.get(name) ?? round) === round);
+  }
+
+  /** A letter without the worker's reason shows the broker's message, but the failures count it as having none. */
+  #hasReason(letter: Letter, record: LogRecord): boolean {
+    const { reason = '', reasonLike } = this.#selection;
+    if (!(letter.reason ?? '').toLowerCase().includes(reason.toLowerCase())) return false;
+    return (
+      reasonLike === undefined || countAsOne(reasonLike, limitedReason(letterHeader(record, 'reason')) || NO_REASON)
+    );
+  }
+
+  #hasId(record: LogRecord | undefined): boolean {
+    const { id } = this.#selection;
+    const found = idOf(record);
+    return id === undefined || (found !== null && Buffer.from(id).equals(found));
   }
 
   #hasKey(record: LogRecord | undefined): boolean {
@@ -174,11 +186,20 @@ class Finder {
   }
 }
 
+function countAsOne(...reasons: readonly string[]): boolean {
+  const failures = new LatestFailures(reasons.length);
+  for (const reason of reasons) failures.add({ reason, attempts: 0, dead: 0, offset: 0, timeMs: 0 });
+  return failures.all.length === 1;
+}
+
+function idOf(record: LogRecord | undefined): Uint8Array | null {
+  return record?.headers.findLast(({ key }) => key === JOB_HEADER.id)?.value ?? null;
+}
+
 function deadJobOf(letter: Letter, payload: LogRecord | undefined, { topic, partition }: TopicPartition): Job {
   const { origin, attempts, round, timestamp, reason, offset } = letter;
   const cut = (bytes: Uint8Array | null | undefined): Uint8Array | null =>
     bytes ? Buffer.from(bytes.subarray(0, JOB_EXCERPT_BYTES)) : null;
-  const id = payload?.headers.findLast(({ key }) => key === JOB_HEADER.id)?.value;
   return {
     ...origin,
     state: 'dead',
@@ -189,6 +210,7 @@ function deadJobOf(letter: Letter, payload: LogRecord | undefined, { topic, part
     nextMs: null,
     reason: reason && limitedReason(reason),
     letter: { topic, partition, offset },
-    content: payload === undefined ? null : { id: cut(id), key: cut(payload.key), value: cut(payload.value) },
+    content:
+      payload === undefined ? null : { id: cut(idOf(payload)), key: cut(payload.key), value: cut(payload.value) },
   };
 }

@@ -1,12 +1,13 @@
 /** Lists the jobs of a group that are in one state, in pages. */
-import { JOBS_MAX, type ListedState } from '../../../kafka-protocol/jobs-api.ts';
+import { JOBS_MAX, type ListedState, type ListFilter } from '../../../kafka-protocol/jobs-api.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import { counted } from '../../../std/counted.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { byName, nameOf } from '../../topic-partition.ts';
 import { askJobs, type JobGroup, jobOf } from './ask-jobs.ts';
-import { findDeadJobs, letterPartitionsOf, type Selection } from './dead-jobs.ts';
+import { findDeadJobs, letterPartitionsOf } from './dead-jobs.ts';
 import type { Job, Place, StateWithList } from './job.ts';
+import { hasFilter, type JobFilter } from './job-filter.ts';
 
 /** A letter and its duplicate are close together, and every page has to read this much. */
 const PAGE_LOOK_BACK = 1000;
@@ -16,8 +17,8 @@ export interface PageRequest {
   readonly limit: number;
   /** The `next` of the page before. */
   readonly from?: Place | undefined;
-  /** Only for dead jobs. */
-  readonly selection?: Selection | undefined;
+  /** Only the filters that `FILTERS_OF_STATE` has for the state. */
+  readonly filter?: JobFilter | undefined;
   /** After this time, the page ends at its next step, even if it has few jobs or none. */
   readonly searchMsMax?: number | undefined;
   readonly signal: AbortSignal;
@@ -44,11 +45,12 @@ export function listJobs(client: KafkaClient, jobGroup: JobGroup, request: PageR
 async function listAtLeaders(
   client: KafkaClient,
   { group: groupId, positions }: JobGroup,
-  { state, limit, from }: PageRequest & { readonly state: ListedState },
+  { state, limit, from, filter = {} }: PageRequest & { readonly state: ListedState },
   isLate: () => boolean,
 ): Promise<JobPage> {
   const jobs: Job[] = [];
   const problems: string[] = [];
+  const request = { action: 'list', groupId, state, ...leaderFilterOf(filter) } as const;
   let hasAsked = false;
   for (const source of positions.filter((each) => from === undefined || byName(each, from) >= 0)) {
     const { topic, partition } = source;
@@ -58,7 +60,13 @@ async function listAtLeaders(
       if (hasAsked && isLate()) return { jobs, next: { topic, partition, offset }, problems };
       // One more job tells whether there is a next page.
       const wanted = Math.min(limit + 1 - jobs.length, JOBS_MAX);
-      const response = await askJobs(client, source, { action: 'list', groupId, state, offset, limit: wanted });
+      const response = await askJobs(client, source, { ...request, offset, limit: wanted });
+      if (hasFilter(filter) && !response.isFiltered) {
+        problems.push(
+          `The leader of ${nameOf(source)} cannot filter jobs until it is upgraded, so its jobs are missing`,
+        );
+        break;
+      }
       jobs.push(...response.jobs.map((each) => jobOf(source, each)));
       if (jobs.length > limit) return { jobs, next: { topic, partition, offset: jobs.pop()!.offset }, problems };
       offset = response.nextOffset;
@@ -67,10 +75,15 @@ async function listAtLeaders(
   return { jobs, next: null, problems };
 }
 
+function leaderFilterOf({ key, id, dueFromMs = -1, dueUntilMs = -1 }: JobFilter): ListFilter {
+  const bytesOf = (text: string | undefined): Uint8Array | null => (text === undefined ? null : Buffer.from(text));
+  return { key: bytesOf(key), id: bytesOf(id), dueFromMs, dueUntilMs };
+}
+
 async function listDead(
   client: KafkaClient,
   jobGroup: JobGroup,
-  { limit, from, selection = {}, signal }: PageRequest,
+  { limit, from, filter: selection = {}, signal }: PageRequest,
   isLate: () => boolean,
 ): Promise<JobPage> {
   const { group } = jobGroup;

@@ -7,6 +7,8 @@ import { shortened } from '../../../broker/security/shortened.ts';
 import type { ResponseOf } from '../../../kafka-protocol/api.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import {
+  filtersByContent,
+  filtersByTime,
   HANDLINGS,
   JOBS_ACTIONS,
   JOBS_MAX,
@@ -79,7 +81,7 @@ async function serve(
   if (action === 'forget') return { errorCode: await services.marker.forget(share, request.oldestLetterMs) };
   const page = { offset, limit, showsContent: context.rights.has(TOPIC.read, topic) };
   const response = await (action === 'list'
-    ? listJobs(share, request.state as ListedState, page)
+    ? listJobs(share, request.state as ListedState, page, request)
     : describeJob(share, page));
   return share.host.isCurrent() ? response : TRY_AGAIN;
 }
@@ -102,10 +104,13 @@ async function mark(
 }
 
 /** A change needs what an acknowledgement needs. So does its dry run, which compares the records. */
-function deniedRight({ action, groupId, topic }: JobsRequest, context: RequestContext): Right | undefined {
+function deniedRight(request: JobsRequest, context: RequestContext): Right | undefined {
+  const { action, groupId, topic } = request;
   const operation = MARKING_ACTIONS.includes(action) || action === 'forget' ? 'read' : 'describe';
   if (action !== 'groups' && !context.isAllowed(GROUP[operation], groupId)) return GROUP[operation];
-  const rights = action === 'copy' ? [TOPIC.read, TOPIC.write] : [TOPIC[operation]];
+  const rights: Right[] = action === 'copy' ? [TOPIC.read, TOPIC.write] : [TOPIC[operation]];
+  // Which jobs match would reveal their keys and ids.
+  if (filtersByContent(request)) rights.push(TOPIC.read);
   return rights.find((right) => !context.isAllowed(right, topic));
 }
 
@@ -117,6 +122,7 @@ function problemOf(request: JobsRequest): string | undefined {
   if (letters.length > JOBS_MAX) return `Letters must have at most ${JOBS_MAX} entries`;
   if (letters.some((each) => each.offset < 0 || each.round < 0 || each.round > ROUND_MAX))
     return `Each of the Letters needs an offset that is not negative, and a round from 0 to ${ROUND_MAX}`;
+  if (filtersByTime(request) && state !== 'scheduled') return 'DueFromMs and DueUntilMs need the state scheduled';
   if (action === 'list')
     return limit < 1 || limit > JOBS_MAX
       ? `Limit must be from 1 to ${JOBS_MAX}`

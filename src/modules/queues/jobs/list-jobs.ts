@@ -3,7 +3,14 @@ import type { OffsetRanges } from '../../../broker/partition/shares/offset-range
 import type { ResponseOf } from '../../../kafka-protocol/api.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { JOB_HEADER } from '../../../kafka-protocol/job-headers.ts';
-import { JOB_EXCERPT_BYTES, type jobsApi, type ListedState } from '../../../kafka-protocol/jobs-api.ts';
+import {
+  filtersByContent,
+  filtersByTime,
+  JOB_EXCERPT_BYTES,
+  type jobsApi,
+  type ListedState,
+  type ListFilter,
+} from '../../../kafka-protocol/jobs-api.ts';
 import type { RecordCursor } from '../../../kafka-protocol/record-cursor.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
 import { endOffsetOf } from '../new-jobs.ts';
@@ -16,6 +23,8 @@ type Response = ResponseOf<typeof jobsApi>;
 type DescribedJob = NonNullable<Response['jobs']>[number];
 
 const ID_HEADER = Buffer.from(JOB_HEADER.id);
+/** The most running or retrying jobs that one request compares with a key or an id. */
+const COMPARED_MAX = 10_000;
 
 interface Excerpt {
   readonly runAtMs: number | undefined;
@@ -39,32 +48,60 @@ export async function describeJob(share: SharePartition, { offset, showsContent 
   return { jobs: [described(share, offset, record!, showsContent)] };
 }
 
-export function listJobs(share: SharePartition, state: ListedState, page: Page): Promise<Response> {
-  return state === 'scheduled' ? listScheduled(share, page) : listStarted(share, state, page);
+export async function listJobs(
+  share: SharePartition,
+  state: ListedState,
+  page: Page,
+  filter: ListFilter,
+): Promise<Response> {
+  const listed = await (state === 'scheduled'
+    ? listScheduled(share, page, filter)
+    : listStarted(share, state, page, filter));
+  return { ...listed, isFiltered: filtersByContent(filter) || filtersByTime(filter) };
 }
 
-async function listStarted(share: SharePartition, state: 'running' | 'retrying', page: Page): Promise<Response> {
+async function listStarted(
+  share: SharePartition,
+  state: 'running' | 'retrying',
+  page: Page,
+  filter: ListFilter,
+): Promise<Response> {
   const ranges =
     state === 'running' ? share.locks.all : share.host.state.unfinished.all.filter(({ value }) => isRetrying(value));
+  const isFiltered = filtersByContent(filter);
+  const count = isFiltered ? COMPARED_MAX : page.limit;
   // One more tells where the next page starts.
-  const offsets = firstOffsets(ranges, page.offset, page.limit + 1);
-  const wanted = offsets.slice(0, page.limit);
+  const offsets = firstOffsets(ranges, page.offset, count + 1);
+  const wanted = offsets.slice(0, count);
   const records = page.showsContent
-    ? await new RequestReader(share.host).each(wanted, excerptOf)
+    ? await new RequestReader(share.host).each(wanted, (record) =>
+        hasContent(record, filter) ? excerptOf(record) : undefined,
+      )
     : wanted.map((): Missing => 'unreadable');
-  const jobs = records.map((record, at) => described(share, wanted[at]!, record, page.showsContent));
-  return { jobs: jobs.filter((job) => job.state === state), nextOffset: offsets[records.length] ?? -1 };
+  const jobs: DescribedJob[] = [];
+  for (const [at, record] of records.entries()) {
+    const offset = wanted[at]!;
+    if (jobs.length >= page.limit) return { jobs, nextOffset: offset };
+    // It may be the job that is sought.
+    if (isFiltered && record === 'unreadable') return unreadable(offset);
+    if (record === undefined || (isFiltered && record === 'gone')) continue;
+    const job = described(share, offset, record, page.showsContent);
+    if (job.state === state) jobs.push(job);
+  }
+  return { jobs, nextOffset: offsets[records.length] ?? -1 };
 }
 
 /** No index has these jobs, so this reads the parts of the log that can have one. */
-async function listScheduled(share: SharePartition, page: Page): Promise<Response> {
+async function listScheduled(share: SharePartition, page: Page, filter: ListFilter): Promise<Response> {
   const reader = new RequestReader(share.host);
   const jobs: DescribedJob[] = [];
   let range = share.scheduler?.mode.hasDelays ? owedFrom(share, page.offset) : undefined;
   while (range !== undefined && jobs.length < page.limit && reader.hasBudget) {
     const scanned = await reader.scan(range, (offset, record) => {
       if (jobs.length >= page.limit) return false;
-      if (record === undefined || dueMsIfAhead(share, offset, timeOf(record)) === undefined) return true;
+      if (record === undefined) return true;
+      const dueMs = dueMsIfAhead(share, offset, timeOf(record));
+      if (dueMs === undefined || !isDueWithin(dueMs, filter) || !hasContent(record, filter)) return true;
       const job = described(share, offset, excerptOf(record), page.showsContent);
       if (job.state === 'scheduled') jobs.push(job);
       return true;
@@ -73,6 +110,16 @@ async function listScheduled(share: SharePartition, page: Page): Promise<Respons
     range = owedFrom(share, typeof scanned === 'string' ? range.from : scanned.to);
   }
   return { jobs, nextOffset: range?.from ?? -1 };
+}
+
+function isDueWithin(dueMs: number, { dueFromMs, dueUntilMs }: ListFilter): boolean {
+  return dueMs >= dueFromMs && (dueUntilMs < 0 || dueMs < dueUntilMs);
+}
+
+function hasContent(record: RecordCursor, { key, id }: ListFilter): boolean {
+  const equals = (wanted: Uint8Array, found: Uint8Array | null): boolean =>
+    found !== null && Buffer.compare(wanted, found) === 0;
+  return (key === null || equals(key, record.key)) && (id === null || equals(id, idOf(record)));
 }
 
 /** The rest of the log, from the next offset on that may be unfinished. */
@@ -113,13 +160,20 @@ function described(
 }
 
 function excerptOf(record: RecordCursor): Excerpt {
-  const cut = (bytes: Uint8Array | null | undefined): Uint8Array | null =>
-    bytes ? Buffer.from(bytes.subarray(0, JOB_EXCERPT_BYTES)) : null;
-  let id: Uint8Array | undefined;
+  const cut = (bytes: Uint8Array | null): Uint8Array | null =>
+    bytes && Buffer.from(bytes.subarray(0, JOB_EXCERPT_BYTES));
+  return {
+    runAtMs: timeOf(record),
+    content: { id: cut(idOf(record)), key: cut(record.key), value: cut(record.value) },
+  };
+}
+
+function idOf(record: RecordCursor): Uint8Array | null {
+  let id: Uint8Array | null = null;
   record.eachHeader((bytes, keyStart, keyEnd, valueStart, valueEnd) => {
     if (valueEnd >= 0 && ID_HEADER.compare(bytes, keyStart, keyEnd) === 0) id = bytes.subarray(valueStart, valueEnd);
   });
-  return { runAtMs: timeOf(record), content: { id: cut(id), key: cut(record.key), value: cut(record.value) } };
+  return id;
 }
 
 function unreadable(offset: number): Response {
