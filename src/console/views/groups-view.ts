@@ -41,13 +41,14 @@ export function groupRow(track: GroupTrack, topic?: string) {
     topics: [...topics],
     spark: track.behind.spark(),
     outlook,
-    level: levelOf(outlook),
+    level: levelOf(outlook, track),
   };
 }
 
-function levelOf(outlook: Outlook): Problem['level'] {
+function levelOf(outlook: Outlook, { waitingJobs }: GroupTrack): Problem['level'] {
   if (outlook.kind === 'stuck' || outlook.kind === 'dying' || outlook.kind === 'failing') return 'act';
   if (outlook.kind === 'uncommitted') return outlook.level ?? 'fine';
+  if (outlook.kind === 'paused') return waitingJobs > 0 ? 'watch' : 'fine';
   if (outlook.kind === 'limited') return outlook.isGrowing ? 'watch' : 'fine';
   const losesSoon = outlook.kind === 'no-members' && (outlook.losesInMs ?? LOSS_WARNING_MS) < LOSS_WARNING_MS;
   return losesSoon || ['falls-behind', 'no-coordinator', 'no-leader'].includes(outlook.kind) ? 'watch' : 'fine';

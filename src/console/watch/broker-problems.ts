@@ -14,18 +14,18 @@ import type { Problem } from './problem.ts';
 
 export const DISK_WARNING_MS = DAY_MS;
 /** The console finds these itself, with its own threshold and with links to the records. */
-const SEEN_BY_CONSOLE = ['group-stuck', 'group-without-offsets'];
+const SEEN_BY_CONSOLE = ['group-stuck', 'group-without-offsets', 'queue-paused'];
 const TO_BROKERS = [{ text: 'View the brokers', href: link('brokers') }];
 
 export function brokerProblems(look: Poll, history: History): Problem[] {
   const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))].filter(
     ({ code }) => !SEEN_BY_CONSOLE.includes(code),
   );
-  const distinct = new Map(mergeAlike(findings).map((each) => [each.problem, problemOf(each)]));
+  const distinct = new Map(mergeAlike(findings).map((each) => [each.problem, problemOf(each, history)]));
   return [...distinct.values(), ...[...history.brokers].flatMap(fillingDisk)];
 }
 
-function problemOf(finding: Finding): Problem {
+function problemOf(finding: Finding, { groups }: History): Problem {
   const { code, severity, problem, cause, consequence, remedy, broker, group, partitions, command } = finding;
   const names = problem.slice(problem.lastIndexOf(': ') + 2);
   return {
@@ -44,19 +44,19 @@ function problemOf(finding: Finding): Problem {
       buttons: [{ text: 'View the group', href: groupLink(group) }],
     }),
     // The finding points to the command line for the reasons, which the console shows itself.
-    ...(code === 'queue-jobs-dying' && {
-      remedy: 'Fix what makes them fail. Those that have dead letters can then be retried',
-      buttons: dyingButtons(group!),
-    }),
+    ...(code === 'queue-jobs-dying' && dyingAdvice(group!, groups.get(group!)?.keepsDeadJobs ?? false)),
     ...(code === 'queue-jobs-failing' && failingAdvice(group!)),
   };
 }
 
-export function dyingButtons(group: string): Problem['buttons'] {
-  return [
-    { text: 'View the dead jobs', href: jobsLink(group, 'dead') },
-    { text: 'View the group', href: groupLink(group) },
-  ];
+export function dyingAdvice(group: string, keepsDeadJobs: boolean): Pick<Problem, 'remedy' | 'buttons'> {
+  return {
+    remedy: 'Fix what makes them fail. Those that have dead letters can then be retried',
+    buttons: [
+      ...(keepsDeadJobs ? [{ text: 'View the dead jobs', href: jobsLink(group, 'dead') }] : []),
+      { text: 'View the group', href: groupLink(group) },
+    ],
+  };
 }
 
 export function failingAdvice(group: string): Pick<Problem, 'remedy' | 'buttons'> {

@@ -1,3 +1,4 @@
+import { shareSettings } from '../../client/admin/share-settings.ts';
 import { type ReadRange, readPartitions } from '../../client/consumer/read-partitions.ts';
 import { isFinalError, type KafkaClient } from '../../client/kafka-client.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
@@ -138,7 +139,7 @@ export class ClusterWatch {
     history.see(look);
     if (storage !== this.picture?.storage)
       for (const [id, track] of history.brokers) track.seeDisk(look.atMs, storage.disks.get(id));
-    await this.#readHeads();
+    await Promise.all([this.#readHeads(), this.#checkDeadLetterTopics()]);
     for (const track of history.groups.values()) track.judge(storage, this.#stuckAfterMs);
     const diagnosed = brokerProblems(look, history);
     const keys = new Set(diagnosed.map(({ key }) => key));
@@ -157,6 +158,18 @@ export class ClusterWatch {
     if (isValid && !this.#isStorageDue) return last.storage;
     this.#isStorageDue = false;
     return pollStorage(this.#client, look);
+  }
+
+  async #checkDeadLetterTopics(): Promise<void> {
+    const dying = [...this.#history.groups.values()].filter(
+      ({ isCurrent, group }) => isCurrent && group.shares?.some(({ isDying }) => isDying),
+    );
+    await Promise.all(
+      dying.map(async (track) => {
+        const settings = await shareSettings(this.#client, track.group.name).catch(() => undefined);
+        if (settings !== undefined) track.keepsDeadJobs = settings.deadLetterTopic !== null;
+      }),
+    );
   }
 
   /** Reads the next unconsumed records of a few groups per poll, in rotation. */

@@ -1,9 +1,10 @@
 /** Groups that are stuck, fall behind, have stopped, or are about to lose records. */
+import { flotillaCommand } from '../../std/command-text.ts';
 import { counted, DAY_MS, duration, listed, MINUTE_MS, whole } from '../format.ts';
 import { LIMIT_NAMES } from '../limit-texts.ts';
 import { groupLink, recordLink, skipLink } from '../links.ts';
 import { sum } from '../sum.ts';
-import { dyingButtons, failingAdvice } from './broker-problems.ts';
+import { dyingAdvice, failingAdvice } from './broker-problems.ts';
 import { behindOf, type GroupTrack, KEEPS_UP_MS, type Position } from './group-track.ts';
 import type { Problem } from './problem.ts';
 
@@ -26,6 +27,20 @@ export function groupProblems(track: GroupTrack): Problem[] {
   } as const;
   if (outlook.kind === 'stuck')
     return [{ ...about, ...(stops.length > 1 ? stuckOnSeveral(track) : stuck(track, outlook.at)) }];
+  if (outlook.kind === 'paused') {
+    const { waitingJobs } = track;
+    return [
+      {
+        ...about,
+        key: `queue-paused ${name}`,
+        level: waitingJobs > 0 ? 'watch' : 'fine',
+        title: `\`${name}\` is paused${waitingJobs > 0 ? `, and ${counted(waitingJobs, 'job is', 'jobs are')} waiting` : ''}`,
+        cause: 'Someone has paused the group, and it does not resume by itself',
+        consequence: 'No job starts, and retention goes on',
+        remedy: `When the jobs may run again: \`${flotillaCommand('groups', 'resume', { operand: name })}\``,
+      },
+    ];
+  }
   if (outlook.kind === 'dying') {
     return [
       {
@@ -36,8 +51,7 @@ export function groupProblems(track: GroupTrack): Problem[] {
         title: `\`${name}\` gives up on many jobs`,
         cause: 'They were rejected or ran out of attempts',
         consequence: 'These jobs stay undone',
-        remedy: 'Fix what makes them fail',
-        buttons: dyingButtons(name),
+        ...dyingAdvice(name, track.keepsDeadJobs),
       },
     ];
   }

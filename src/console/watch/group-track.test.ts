@@ -152,7 +152,18 @@ it.each([
   const { track } = watch(60, (second) => ({ committed: second, end: 1000 + 3 * second }));
   track.group = { ...track.group, shares: [{ ...SHARE, heldBy }] };
   expect(track.outlook()).toEqual(outlook);
-  expect(groupProblems(track).map(({ remedy }) => remedy)).toEqual(
-    heldBy === 'pause' ? [] : ['Raise the limit, if the jobs may run faster'],
-  );
+  expect(groupProblems(track).map(({ remedy }) => remedy)).toEqual([
+    heldBy === 'pause'
+      ? 'When the jobs may run again: `flotilla groups resume g`'
+      : 'Raise the limit, if the jobs may run faster',
+  ]);
+});
+
+it.each([
+  [0, { level: 'fine', title: '`g` is paused' }],
+  [300, { level: 'watch', title: '`g` is paused, and 300 jobs are waiting' }],
+])('watches a paused share group only if jobs wait: %i', (waiting, problem) => {
+  const { track } = watch(5, () => ({ committed: 9, end: 9 }));
+  track.group = { ...track.group, shares: [{ ...SHARE, heldBy: 'pause', counts: { waiting } as never }] };
+  expect(groupProblems(track)).toMatchObject([problem]);
 });

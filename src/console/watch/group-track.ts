@@ -65,6 +65,8 @@ export class GroupTrack {
   uncommitted: readonly Uncommitted[] = [];
   /** When a share group was last seen to accept a job. */
   acceptedAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether the share group has a dead-letter topic. It is checked only while its jobs die. */
+  keepsDeadJobs = false;
   readonly #uncommitted = new UncommittedTrack();
   #stuckAfterMs = 0;
   #partitions = new Map<string, TrackedPartition>();
@@ -174,6 +176,11 @@ export class GroupTrack {
 
   get isShareGroup(): boolean {
     return this.group.shares !== undefined;
+  }
+
+  /** The jobs of a share group that are due and have no worker. */
+  get waitingJobs(): number {
+    return sum(this.group.shares ?? [], ({ counts }) => counts?.waiting ?? 0);
   }
 
   /** Where the group is stuck or has stopped. If there are several, commits do not show which record is to blame. */
