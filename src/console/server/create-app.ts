@@ -26,6 +26,7 @@ import { parseLink } from '../links.ts';
 import { sentenceOf } from '../sentence-of.ts';
 import { firstFrame } from '../views/frame.ts';
 import { viewOf } from '../views/views.ts';
+import { fieldName } from './field-name.ts';
 import { refuseForeign } from './refuse-foreign.ts';
 import { SESSION_MS, type Session, type Sessions } from './sessions.ts';
 
@@ -182,7 +183,10 @@ async function inputOf<Input>(c: Exchange, schema: v.GenericSchema<Input>): Prom
   const parsed = v.safeParse(schema, await c.req.json().catch(() => undefined), { abortEarly: true });
   if (parsed.success) return parsed.output;
   const field = v.getDotPath(parsed.issues[0]);
-  throw refusal(400, field === null ? 'The request must be a JSON object' : `${field}: ${parsed.issues[0].message}`);
+  throw refusal(
+    400,
+    field === null ? 'The request must be a JSON object' : `${fieldName(field)}: ${parsed.issues[0].message}`,
+  );
 }
 
 function refusal(status: HTTPException['status'], message: string): HTTPException {
