@@ -17,7 +17,7 @@ import { DAY_MS, MINUTE_MS, whole } from '../format.ts';
 import { countByTime } from '../records/count-by-time.ts';
 import { readDecoded } from '../records/read-decoded.ts';
 import { recordJobs } from '../records/record-jobs.ts';
-import { excerptOf, type RecordRow } from '../records/record-row.ts';
+import { excerptOf, isJsonDocument, type RecordRow } from '../records/record-row.ts';
 import { POLL_MS } from '../watch/poll.ts';
 import { change, INDEX, NAME, OFFSET, question } from './action.ts';
 import { STREAMS } from './streams.ts';
@@ -55,6 +55,7 @@ export const RECORD_ACTIONS = {
       key: excerptOf(key, KEY_BYTES),
       keyFilter: keyFilterOf(key),
       value: excerptOf(value, input.isWhole ? SHOWN_BYTES_MAX : FIRST_BYTES),
+      isJson: isJsonDocument(value),
       headers: headers
         .slice(0, HEADERS_MAX)
         .map((each) => ({ name: each.key.slice(0, KEY_BYTES), value: excerptOf(shownValue(each), KEY_BYTES) })),

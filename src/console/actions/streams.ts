@@ -9,9 +9,9 @@ import { readDecoded } from '../records/read-decoded.ts';
 import { RecordFilter } from '../records/record-filter.ts';
 import { type SearchReport, type Span, searchRecords } from '../records/search-records.ts';
 import { frames } from '../views/frame.ts';
-import { INDEX, NAME, OFFSET, question, SPANS } from './action.ts';
+import { INDEX, NAME, OFFSET, question, SPANS, TEXT, TIME } from './action.ts';
 
-const TEXT = v.pipe(v.string(), v.maxLength(1000, 'Enter at most 1,000 characters'));
+const START = 'Enter a time from 1970 on, or an offset of 0 or more';
 const SELECTION = v.object({
   topic: NAME,
   partition: v.optional(INDEX),
@@ -23,7 +23,9 @@ const SCOPE = v.object({
   ...SELECTION.entries,
   from: v.picklist(['newest', 'oldest', 'time', 'offset']),
   /** The time or the offset. */
-  at: OFFSET,
+  at: v.pipe(v.number(START), v.safeInteger(START), v.minValue(0, START)),
+  /** Exclusive. Any later offset can have an earlier timestamp, so it does not shorten the search. */
+  untilMs: v.optional(TIME),
 });
 const SEARCH = v.object({
   ...SCOPE.entries,
@@ -82,8 +84,10 @@ export const STREAMS = {
   }),
 };
 
-function filterOf({ text, key, field, from, at }: v.InferOutput<typeof SCOPE>): RecordFilter {
-  return new RecordFilter(text, { key, field, sinceMs: from === 'time' ? at : undefined });
+function filterOf({ text, key, field, from, at, untilMs }: v.InferOutput<typeof SCOPE>): RecordFilter {
+  const sinceMs = from === 'time' ? at : undefined;
+  if (untilMs !== undefined && untilMs <= (sinceMs ?? -1)) throw new Error('Before: Enter a time after the start');
+  return new RecordFilter(text, { key, field, sinceMs, untilMs });
 }
 
 function selected(

@@ -1,15 +1,9 @@
-import { isJson } from '../../std/is-json.ts';
-
 const TOKEN = /\s*("[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|-?\d[\d.eE+-]*|true|false|null)\s*/y;
 /** Deeper levels are not indented further: a megabyte of brackets would become a terabyte of spaces. */
 const DEPTH_MAX = 16;
 
-/**
- * Indents JSON textually, so 64-bit numbers, key order and duplicate keys are preserved. Returns undefined for other
- * text. `isCut` means that the text may be truncated anywhere.
- */
-export function indentJson(text: string, isCut: boolean): string | undefined {
-  if (!/^\s*[{[]/.test(text) || !(isCut || isJson(text))) return undefined;
+/** Indents JSON textually, so 64-bit numbers, key order and duplicate keys are preserved. It may be cut anywhere. */
+export function indentJson(text: string): string {
   let indented = '';
   let depth = 0;
   let at = 0;
@@ -24,7 +18,5 @@ export function indentJson(text: string, isCut: boolean): string | undefined {
     depth += Number(opens) - Number(closes);
     indented += closes ? line() + token : token + (opens || token === ',' ? line() : token === ':' ? ' ' : '');
   } while (depth > 0);
-  // The remainder must be a truncated token.
-  const rest = text.slice(at);
-  return rest.startsWith('"') || rest.length < 'false'.length ? indented + rest : undefined;
+  return indented + text.slice(at);
 }

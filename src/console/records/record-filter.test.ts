@@ -35,11 +35,42 @@ it.each([
   ['…tus":"fai', true],
 ])('text %j: %s', (text, isFound) => expect(finds(new RecordFilter(text))).toBe(isFound));
 
+it.each([
+  ['"declined"', 'The card was declined today'],
+  ['“card declined”', 'card declined'],
+  ['José', String.raw`{"name":"Jos\u00e9"}`],
+  ['JOSÉ', String.raw`{"name":"Jos\u00E9"}`],
+  ['"name": "José"', String.raw`{"name":"Jos\u00e9"}`],
+  ['a😀', String.raw`["a\ud83d\ude00"]`],
+  ['https://a.example/b?c&d', String.raw`["https:\/\/a.example\/b?c\u0026d"]`],
+  [String.raw`C:\temp`, String.raw`["C:\\temp"]`],
+  [String.raw`Jos\u00e9`, String.raw`["Jos\u00e9"]`],
+  ['5"', String.raw`["5\" disk"]`],
+])('finds %s in %s', (text, value) => {
+  expect(finds(new RecordFilter(text), { value: Buffer.from(value) })).toBe(true);
+});
+
+it('tells escaped letters and quoted phrases from others', () => {
+  const value = Buffer.from(String.raw`{"name":"Jos\u00e8","note":"declined card"}`);
+  for (const text of ['José', '“card declined”']) expect(finds(new RecordFilter(text), { value })).toBe(false);
+});
+
+it('takes no exponential time for a run of backslashes', () => {
+  const run = '\\'.repeat(200);
+  expect(finds(new RecordFilter(`${run}x`), { value: Buffer.from(run + run) })).toBe(false);
+});
+
+it('accepts the timestamps from the start up to, but without, the end', () => {
+  const { accepts } = new RecordFilter('', { sinceMs: 4, untilMs: 7 });
+  const times = [0, 1, 5, 4, 3, 7, 6, 8];
+  expect(times.filter((timestamp) => accepts({ ...ORDER, offset: 0, timestamp }))).toEqual([5, 4, 6]);
+});
+
 it('finds any part of indented JSON', async () => {
   await fc.assert(
     fc.property(fc.array(fc.jsonValue({ maxDepth: 3 })), fc.nat(), fc.nat(80), (json, at, length) => {
       const value = JSON.stringify(json);
-      const shown = [...indentJson(value, false)!];
+      const shown = [...indentJson(value)];
       const copied = shown
         .slice(at % shown.length)
         .slice(0, length)

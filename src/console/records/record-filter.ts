@@ -11,6 +11,8 @@ interface Conditions {
   readonly field?: string | undefined;
   /** A time only picks the first offset, and later records may be older. */
   readonly sinceMs?: number | undefined;
+  /** Exclusive. */
+  readonly untilMs?: number | undefined;
 }
 
 /** Selects records by text, key and JSON fields. The text search ignores case, and the bytes need not be text. */
@@ -20,10 +22,12 @@ export class RecordFilter {
   /** The terms split at colons, because a batch has no colon between a header's name and value. */
   readonly #termParts: readonly RegExp[];
   readonly #sinceMs: number;
+  readonly #untilMs: number;
   readonly #keys: readonly Buffer[] | undefined;
   readonly #hasFields: ((value: Uint8Array | null) => boolean) | undefined;
 
-  constructor(text: string, { key = '', field = '', sinceMs }: Conditions = {}) {
+  constructor(text: string, { key = '', field = '', sinceMs, untilMs }: Conditions = {}) {
+    this.#untilMs = untilMs ?? Number.POSITIVE_INFINITY;
     this.#sinceMs = sinceMs ?? Number.NEGATIVE_INFINITY;
     const terms = searchTerms(text);
     this.#terms = terms.map(patternOf);
@@ -38,6 +42,7 @@ export class RecordFilter {
     const stored = record.decoding?.stored;
     return (
       record.timestamp >= this.#sinceMs &&
+      record.timestamp < this.#untilMs &&
       (this.#hasKey(record) || (stored !== undefined && this.#hasKey(stored))) &&
       (this.#hasTerms(record) || (stored !== undefined && this.#hasTerms(stored))) &&
       (this.#hasFields?.(record.value) ?? true)

@@ -1,6 +1,7 @@
 /** Records as text for a browser. JSON is never parsed, so 64-bit numbers and the order of keys stay as written. */
 import { isUtf8 } from 'node:buffer';
 import type { DecodedRecord, SchemaNote } from '../../client/schemas/record-decoder.ts';
+import { isJson } from '../../std/is-json.ts';
 import type { RecordFilter } from './record-filter.ts';
 
 export interface RecordRow {
@@ -62,6 +63,12 @@ export function excerptOf(bytes: Uint8Array | null, bytesMax: number): Excerpt |
     bytes: bytes.length,
     isCut: bytes.length > bytesMax,
   };
+}
+
+/** Whether the bytes are a JSON object or array. Their start cannot tell, because a log can begin like an array. */
+export function isJsonDocument(bytes: Uint8Array | null): boolean {
+  const text = (bytes && textIn(bytes, 0, bytes.length)) ?? '';
+  return /^\s*[{[]/.test(text) && isJson(text);
 }
 
 /** Cuts at character boundaries. Undefined for binary data: invalid UTF-8, or text with control characters. */

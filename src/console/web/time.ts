@@ -4,6 +4,8 @@ const LENGTHS = { minutes: 5, seconds: 8, milliseconds: 12 };
 /** Producers choose timestamps freely; this is the year 9999. */
 const TIME_MS_MAX = 253_370_764_800_000;
 
+export const ZONE: string = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 export type Precision = keyof typeof LENGTHS;
 
 export const isTime = (ms: number): boolean => ms >= 0 && ms < TIME_MS_MAX;

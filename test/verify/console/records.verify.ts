@@ -5,6 +5,9 @@ import { expect, it } from 'vitest';
 import { commitOffsets } from '../../../src/client/admin/group-positions.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
+import { HOUR_MS } from '../../../src/console/format.ts';
+import { link } from '../../../src/console/links.ts';
+import { localIso } from '../../../src/console/web/time.ts';
 import { beginTransaction } from '../../support/begin-transaction.ts';
 import { lookOver } from './look-over.ts';
 import { Stage, sees } from './stage.ts';
@@ -58,6 +61,69 @@ it('finds text as the panel shows it, filters by key and field, and exports', as
   });
   await click(page, 'Save as JSON lines');
   await sees(page, 'Nothing was saved. The console closed the stream');
+});
+
+it('searches and exports between two times, wherever the records are in the log', async () => {
+  const topic = 'readings';
+  await createTopic(stage.client, topic, { partitions: 1 });
+  const firstMs = (Math.floor(Date.now() / HOUR_MS) - 12) * HOUR_MS;
+  const msOf = (hour: number): number => firstMs + hour * HOUR_MS;
+  const records = [0, 1, 5, 2, 3, 7, 1, 6].map((hour) => ({
+    key: Buffer.from('meter'),
+    value: Buffer.from(`hour ${hour}`),
+    timestamp: msOf(hour),
+  }));
+  await (await Producer.open(stage.client, topic)).send(records);
+  const page = await stage.open(link('messages', { topic, from: 'time', at: msOf(4) }));
+  await sees(page, /\s3 shown/);
+  await page.getByLabel('Before').fill(localIso(msOf(7)).slice(0, 16));
+  await sees(page, 'Press Find to apply the filters');
+  await click(page, 'Find');
+  await sees(page, /\s2 found/);
+  await page.reload();
+  await sees(page, /\s2 found.*Written.*\(\S+\)/s);
+  await lookOver(page, 'records-between');
+  expect((await exportedLines(page, 'all')).map((line) => JSON.parse(line).value)).toEqual(['hour 5', 'hour 6']);
+  await page.getByLabel('Before').fill(localIso(msOf(3)).slice(0, 16));
+  await click(page, 'Find');
+  await sees(page, 'Before: Enter a time after the start');
+  await page.getByLabel('From', { exact: true }).selectOption('newest');
+  await sees(page, /\s4 found/);
+});
+
+it('finds quoted words and escaped letters, and shows texts as they were written', async () => {
+  const topic = 'notes';
+  await createTopic(stage.client, topic, { partitions: 1 });
+  const log = `[2027-01-05  14:32:07] "GET /"\n`.repeat(2000);
+  const values = [log, String.raw`{"name": "Jos\u00e9"}`, 'The card was declined', 'invoice\u202efdp.exe'];
+  const records = values.map((text, at) => ({
+    key: Buffer.from(`a\u202e${at}`),
+    value: Buffer.from(text),
+    timestamp: Date.now(),
+  }));
+  await (await Producer.open(stage.client, topic)).send(records);
+  const page = await stage.open(link('messages', { topic }));
+  await sees(page, /a\\u202e3\s+invoice\\u202efdp.*Size/s);
+  expect(await page.locator('main').innerText()).not.toContain('\u202e');
+  for (const [text, mark] of [
+    ['José', String.raw`Jos\u00e9`],
+    ['"declined"', 'declined'],
+  ] as const) {
+    await page.goto(link('messages', { topic, text }));
+    await sees(page, /\s1 found/);
+    expect(await page.locator('.json mark').innerText()).toBe(mark);
+  }
+  await page.goto(link('messages', { topic, text: 'GET' }));
+  await sees(page, 'kB of text');
+  expect(await page.locator('.json').textContent()).toContain(log.slice(0, 200));
+});
+
+it('shows on a phone whether a broker can be stopped, without scrolling', async () => {
+  const page = await stage.open('/brokers');
+  await page.setViewportSize({ width: 390, height: 844 });
+  const { y, height } = (await page.getByRole('heading', { name: 'Yes, without an outage' }).boundingBox())!;
+  expect(y + height).toBeLessThan(600);
+  await lookOver(page, 'brokers-verdict');
 });
 
 it('writes a tombstone with a header, sends it to another topic, and empties that topic', async () => {

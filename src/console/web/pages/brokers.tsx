@@ -82,7 +82,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
           isPicked={({ id }) => id === chosen?.id}
         />
       </Section>
-      <div class="cols">
+      <div class="cols verdict-first">
         {chosen && <Disk {...chosen} />}
         <div>
           {chosen && <Stopping broker={chosen} isDraining={draining?.includes(chosen.id)} />}

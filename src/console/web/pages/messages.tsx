@@ -4,10 +4,11 @@ import { link, type Query } from '../../links.ts';
 import type { DataOf } from '../../views/views.ts';
 import { HasTypedFilters } from '../parts/applied-filters.tsx';
 import { Command } from '../parts/command.tsx';
-import { Choice, Field } from '../parts/form.tsx';
+import { Choice, Field, TimeField } from '../parts/form.tsx';
 import { Empty, Head } from '../parts/layout.tsx';
+import { Name } from '../parts/marks.tsx';
+import { Table } from '../parts/table.tsx';
 import { navigate } from '../shell/navigation.ts';
-import { isTime, localIso } from '../time.ts';
 import { LiveRecords } from './live-records.tsx';
 import type { PageProps } from './page-props.ts';
 import { SearchResults } from './search-results.tsx';
@@ -15,11 +16,14 @@ import { SearchResults } from './search-results.tsx';
 const STARTS = { newest: 'Newest', time: 'A time…', offset: 'An offset…', oldest: 'Oldest' };
 
 export function Messages({ data, query }: PageProps<'messages'>) {
+  // A search in the default topic would find nothing, and make the record look missing.
+  const needsTopic = query.topic === undefined && query.text !== undefined && data.topics.length > 1;
   // Put the default topic into the URL, or the default could change during a search.
   useEffect(() => {
-    if (query.topic === undefined && data.topic !== undefined)
+    if (query.topic === undefined && data.topic !== undefined && !needsTopic)
       navigate(link('messages', { ...query, topic: data.topic }), 'replaceState');
-  }, [query.topic, data.topic]);
+  }, [query.topic, data.topic, needsTopic]);
+  if (needsTopic) return <TopicChoice topics={data.topics} query={query} />;
   if (data.topic === undefined) {
     return (
       <>
@@ -33,27 +37,49 @@ export function Messages({ data, query }: PageProps<'messages'>) {
   return <TopicMessages data={data} topic={data.topic} query={query} />;
 }
 
+function TopicChoice({ topics, query }: { topics: readonly string[]; query: Query }) {
+  const href = (topic: string): string => link('messages', { ...query, topic });
+  return (
+    <>
+      <Head title="Messages" facts={[`Choose the topic to search for “${query.text}”`]} />
+      <Table
+        rows={topics.toSorted()}
+        keyOf={(topic) => topic}
+        href={href}
+        columns={[{ title: 'Topic', cell: (topic) => <Name text={topic} href={href(topic)} /> }]}
+      />
+    </>
+  );
+}
+
 /** The URL holds the whole query, so that it can be shared. */
 function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic: string; query: Query }) {
-  const { text = '', key = '', field = '', partition = '' } = query;
+  const { text = '', key = '', field = '', partition = '', until = '' } = query;
   const from = Object.hasOwn(STARTS, query.from ?? '') ? (query.from as keyof typeof STARTS) : 'newest';
   const at = Number(query.at ?? 0);
   const isLive = query.live !== undefined;
   const [run, setRun] = useState(0);
-  const [draft, setDraft] = useState<{ of: string; text?: string; key?: string; field?: string; at?: string }>();
+  const [draft, setDraft] = useState<
+    { of: string } & Partial<Record<'text' | 'key' | 'field' | 'at' | 'until', string>>
+  >();
   const question = link('messages', { ...query, topic });
   const typed = draft?.of === question ? draft : { of: question };
-  const typedAt = typed.at && `${from === 'time' ? new Date(typed.at).getTime() : typed.at}`;
 
-  const filters = { text: (typed.text ?? text).trim(), key: typed.key ?? key, field: (typed.field ?? field).trim() };
+  const filters = {
+    text: (typed.text ?? text).trim(),
+    key: typed.key ?? key,
+    field: (typed.field ?? field).trim(),
+    until: typed.until ?? until,
+  };
   const isTyped =
     filters.text !== text.trim() ||
     filters.key !== key ||
     filters.field !== field.trim() ||
-    Number(typedAt ?? at) !== at;
+    filters.until !== until ||
+    Number(typed.at ?? at) !== at;
 
   function ask(changes: Query): void {
-    const next = link('messages', { ...query, topic, ...filters, at: typedAt ?? query.at, ...changes });
+    const next = link('messages', { ...query, topic, ...filters, at: typed.at ?? query.at, ...changes });
     if (next === question) setRun(run + 1);
     else navigate(next);
   }
@@ -110,12 +136,7 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
           />
         )}
         {!isLive && from === 'time' && (
-          <Field
-            label="Time"
-            type="datetime-local"
-            value={typed.at ?? (isTime(at) ? localIso(at).slice(0, 19) : '')}
-            set={(time) => setDraft({ ...typed, at: time })}
-          />
+          <TimeField label="Time" value={typed.at ?? `${at}`} set={(time) => setDraft({ ...typed, at: time })} />
         )}
         {!isLive && from === 'offset' && (
           <Field
@@ -124,6 +145,9 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
             value={typed.at ?? `${at}`}
             set={(offset) => setDraft({ ...typed, at: offset })}
           />
+        )}
+        {!isLive && (
+          <TimeField label="Before" value={filters.until} set={(time) => setDraft({ ...typed, until: time })} />
         )}
         <div class="filters">
           <label class="f grow">
@@ -153,7 +177,12 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
         {isLive ? (
           <LiveRecords key={question + run} selection={selection} stops={data.stops} />
         ) : (
-          <SearchResults key={question + run} search={{ ...selection, from, at }} stops={data.stops} ask={ask} />
+          <SearchResults
+            key={question + run}
+            search={{ ...selection, from, at, untilMs: until === '' ? undefined : Number(until) }}
+            stops={data.stops}
+            ask={ask}
+          />
         )}
       </HasTypedFilters.Provider>
     </>

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { inWrittenOrder } from '../../../std/printable.ts';
 import { whole } from '../../format.ts';
 import type { RecordRow } from '../../records/record-row.ts';
 import { searchTerms, termPattern } from '../../records/search-terms.ts';
@@ -28,9 +29,19 @@ export function marked(
 }
 
 export function recordColumns(sought: string) {
-  const line = (text: string | null) => (text === null ? <i class="calm">none</i> : marked(text, sought));
+  const line = (text: string | null) =>
+    text === null ? <i class="calm">none</i> : marked(inWrittenOrder(text), sought);
   return {
-    time: { title: 'Time', width: 108, cell: ({ timeMs }) => <Time ms={timeMs} precision="milliseconds" /> },
+    time: {
+      title: 'Time',
+      width: 108,
+      cell: ({ timeMs, key }) => (
+        <>
+          <Time ms={timeMs} precision="milliseconds" />
+          {key !== null && <small class="under for-m mono">{line(key)}</small>}
+        </>
+      ),
+    },
     partition: { title: 'Partition', class: 'r m', width: 64, cell: ({ partition }) => partition },
     offset: { title: 'Offset', class: 'r m', width: 108, cell: ({ offset }) => whole(offset) },
     key: { title: 'Key', class: 'k m', width: 108, cell: ({ key }) => line(key) },

@@ -13,7 +13,7 @@ import { Refusal } from '../parts/form.tsx';
 import { toastFailure } from '../parts/toast.tsx';
 import { saveFile } from '../save-file.ts';
 import { useShell } from '../shell/use-frame.ts';
-import { clockTime, day, isTime } from '../time.ts';
+import { clockTime, day, isTime, ZONE } from '../time.ts';
 import { JobFacts } from './job-facts.tsx';
 import { marked } from './record-columns.tsx';
 import { ResendRecord } from './resend-record.tsx';
@@ -45,8 +45,11 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome
   const warning = outcome && WARNINGS[outcome];
   const value = record?.value;
   const isDecoded = record?.valueSchema !== undefined && record.valueSchema.problem === undefined;
-  const json = useMemo(() => (value?.isText ? indentJson(value.text, value.isCut) : undefined), [value]);
-  const content = useMemo(() => value && pieces(json ?? value.text, json !== undefined, sought), [value]);
+  const json = useMemo(() => (value && record.isJson ? indentJson(value.text) : undefined), [value]);
+  const content = useMemo(
+    () => value && pieces(inWrittenOrder(json ?? value.text), json !== undefined, sought),
+    [value],
+  );
 
   const load = async () =>
     new Blob([
@@ -119,10 +122,10 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, outcome
       {record && (
         <dl>
           <dt>Written</dt>
-          <dd>{isTime(timeMs) ? `${clockTime(timeMs, 'milliseconds')}, ${day(timeMs)}` : 'no time'}</dd>
+          <dd>{isTime(timeMs) ? `${clockTime(timeMs, 'milliseconds')}, ${day(timeMs)} (${ZONE})` : 'no time'}</dd>
           <dt>Key</dt>
           <dd class="mono">
-            {record.key ? marked(record.key.text, sought) : <i>none</i>}
+            {record.key ? marked(inWrittenOrder(record.key.text), sought) : <i>none</i>}
             {record.key?.isCut && '…'}
             {record.keyFilter && <a href={link('messages', { topic, key: record.keyFilter })}>All with this key</a>}
           </dd>

@@ -4,11 +4,10 @@ import { HOUR_MS, recordsText, whole } from '../../format.ts';
 import { recordLink } from '../../links.ts';
 import { type AnswerOf, type InputOf, useAnswer } from '../api.ts';
 import { Command } from '../parts/command.tsx';
-import { Choice, Field, Refusal } from '../parts/form.tsx';
+import { Choice, Field, Refusal, TimeField } from '../parts/form.tsx';
 import { Section } from '../parts/layout.tsx';
 import { Name } from '../parts/marks.tsx';
 import { type Column, Table } from '../parts/table.tsx';
-import { localIso } from '../time.ts';
 import { ApplyReset } from './apply-reset.tsx';
 import type { PageProps } from './page-props.ts';
 
@@ -46,7 +45,7 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members, s
   const [to, setTo] = useState(linked === undefined ? '' : 'skip');
   // Keeps the plan from being recomputed while it is applied.
   const [appliedAtMs, setAppliedAtMs] = useState<number>();
-  const [time, setTime] = useState(localIso(atMs - HOUR_MS).slice(0, 19));
+  const [time, setTime] = useState(`${Math.floor((atMs - HOUR_MS) / 1000) * 1000}`);
   const [offset, setOffset] = useState('0');
   // The choice stands on its own, because a partition without a commit leaves the list when its member stops.
   const { topic, partition } = parseScope(scope);
@@ -55,7 +54,7 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members, s
   const skipped = useMemo(() => (scope === linked ? Number(query.skip) : one?.next), [scope, to]);
   const targets: Record<string, Reset['target'] | undefined> = {
     skip: skipped === undefined ? undefined : { kind: 'offset', offset: skipped + 1 },
-    time: time === '' ? undefined : { kind: 'time', timeMs: new Date(time).getTime() },
+    time: time === '' ? undefined : { kind: 'time', timeMs: Number(time) },
     offset: offset === '' ? undefined : { kind: 'offset', offset: Number(offset) },
     latest: { kind: 'latest' },
     earliest: { kind: 'earliest' },
@@ -75,7 +74,7 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members, s
             set={setTo}
             of={Object.entries(TARGETS).filter(([key]) => !share || key !== 'skip')}
           />
-          {to === 'time' && <Field label="Time" type="datetime-local" value={time} set={setTime} />}
+          {to === 'time' && <TimeField label="Time" value={time} set={setTime} />}
           {to === 'offset' && <Field label="Offset" type="number" value={offset} set={setOffset} />}
         </div>
         <Refusal text={error} />

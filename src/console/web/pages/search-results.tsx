@@ -50,8 +50,8 @@ function useSearch(search: Search) {
 }
 
 export function SearchResults({ search, stops, ask }: { search: Search; stops: Stops; ask(changes: Query): void }) {
-  const { topic, text, key, field, from } = search;
-  const isFiltered = Boolean(text || key || field);
+  const { topic, text, key, field, from, untilMs } = search;
+  const isFiltered = Boolean(text || key || field) || untilMs !== undefined;
   const { progress, isRunning, error, toggle } = useSearch(search);
   const [pointed, point] = useState<number>();
   const { answer: histogram } = useAnswer('histogram', progress && { topic });
@@ -104,7 +104,9 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
             height={62}
             top={(largest) => largest || 1}
             point={point}
-            pick={(ms) => ask({ from: 'time', at: `${ms}` })}
+            pick={(ms) =>
+              ask({ from: 'time', at: `${ms}`, ...(untilMs !== undefined && untilMs <= ms && { until: '' }) })
+            }
           />
         )}
       </div>
@@ -148,7 +150,7 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
               <button
                 type="button"
                 class="b"
-                onClick={() => ask({ text: '', key: '', field: '', from: '', at: '', partition: '' })}
+                onClick={() => ask({ text: '', key: '', field: '', from: '', at: '', until: '', partition: '' })}
               >
                 Show all records
               </button>
@@ -160,11 +162,12 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
   );
 }
 
-function nothingFound({ text, key, field }: Search): string {
+function nothingFound({ text, key, field, untilMs }: Search): string {
   const conditions = [
     text && `contains “${text}”`,
     key && `has the key “${key}”`,
     field && `has the field ${field}`,
+    untilMs !== undefined && `is older than ${moment(untilMs, 'seconds')}`,
   ].filter(Boolean);
   return conditions.length === 0 ? 'There is no record' : `No record ${conditions.join(' and ')}`;
 }

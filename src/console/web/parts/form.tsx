@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { isTime, localIso, ZONE } from '../time.ts';
 
 export type Submit = (fields: Readonly<Record<string, string>>) => Promise<unknown>;
 
@@ -64,6 +65,26 @@ export function Field({
         onInput={({ currentTarget }) => set(currentTarget.value)}
       />
     </label>
+  );
+}
+
+/** Its value is a number of milliseconds as a URL has it, or empty. */
+export function TimeField({ label, value, set }: FieldProps) {
+  const textOf = (ms: string): string => (ms !== '' && isTime(Number(ms)) ? localIso(Number(ms)).slice(0, 19) : '');
+  // While a year is typed, the time is before 1970, and must not clear the field.
+  const [typed, setTyped] = useState({ value, text: textOf(value) });
+  function type(text: string): void {
+    const ms = text && `${new Date(text).getTime()}`;
+    setTyped({ value: ms, text });
+    set(ms);
+  }
+  return (
+    <Field
+      label={`${label} (${ZONE})`}
+      type="datetime-local"
+      value={typed.value === value ? typed.text : textOf(value)}
+      set={type}
+    />
   );
 }
 

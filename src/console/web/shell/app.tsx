@@ -6,7 +6,7 @@ import { PAGES, type Page } from '../pages/pages.ts';
 import { dialog } from '../parts/dialog.tsx';
 import { Empty, Loading } from '../parts/layout.tsx';
 import { Toast } from '../parts/toast.tsx';
-import { moment } from '../time.ts';
+import { moment, ZONE } from '../time.ts';
 import { place } from './navigation.ts';
 import { Rail } from './rail.tsx';
 import { RETRY_MS, ShellContext, useFrame } from './use-frame.ts';
@@ -84,6 +84,7 @@ export function App({ first }: { first: Frame }) {
             </p>
           )}
           {content()}
+          <p class="sub below for-m">Times in {ZONE}</p>
         </main>
       </div>
       {dialog.use()}

@@ -3,6 +3,7 @@ import { whole } from '../../format.ts';
 import { link } from '../../links.ts';
 import { RAIL } from '../pages/pages.ts';
 import { dialog } from '../parts/dialog.tsx';
+import { ZONE } from '../time.ts';
 import { Brand } from './brand.tsx';
 import { KeysDialog, PALETTE_KEY } from './keys.tsx';
 import { logOut } from './login.tsx';
@@ -59,6 +60,7 @@ export function Rail({ current }: { current: string }) {
             Log out {user}
           </button>
         )}
+        <span>Times in {ZONE}</span>
       </footer>
     </div>
   );
