@@ -20,7 +20,8 @@ export function parseLink(href: string): { page: string; query: Query } {
 
 export const topicLink = (name: string): string => link('topic', { name });
 export const groupLink = (name: string): string => link('group', { name });
-export const jobsLink = (name: string, state: string): string => link('jobs', { name, state });
+export const jobsLink = (name: string, state: string, filter: Query = {}): string =>
+  link('jobs', { name, state, ...filter });
 
 export function recordLink({ topic, partition }: Place, offset: number): string {
   return link('messages', { topic, partition, from: 'offset', at: offset });

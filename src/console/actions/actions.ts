@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { queuesIn } from '../views/queues.ts';
 import { question } from './action.ts';
 import { BROKER_ACTIONS } from './broker-actions.ts';
 import { EMPTY_ACTIONS } from './empty-actions.ts';
@@ -15,6 +16,7 @@ export const ACTIONS = {
   names: question(v.object({}), (_, { watch: { picture } }) => ({
     topics: [...(picture?.look.topics.keys() ?? [])],
     groups: [...(picture?.history.groups.keys() ?? [])],
+    queues: queuesIn(picture),
     brokers: picture?.look.brokers.map(({ id }) => id) ?? [],
   })),
   ...BROKER_ACTIONS,

@@ -7,19 +7,20 @@ import { PartlyHandledError } from '../../client/operations/jobs/handle-dead-job
 import { applyReset, offsetsOf, planReset } from '../../client/operations/reset-plan.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
 import { counted, listed, MINUTE_MS, whole } from '../format.ts';
+import { goneMeanwhile } from '../job-texts.ts';
 import { limitTexts } from '../limit-texts.ts';
 import { countMoves } from '../records/count-moves.ts';
-import { change, INDEX, LETTER_ENDS, NAME, OFFSET, PartialChange, question } from './action.ts';
+import { change, INDEX, LETTER_ENDS, NAME, OFFSET, PartialChange, question, TIME } from './action.ts';
 
 const TARGET = v.variant('kind', [
   v.object({ kind: v.picklist(['earliest', 'latest']) }),
-  v.object({ kind: v.literal('time'), timeMs: OFFSET }),
+  v.object({ kind: v.literal('time'), timeMs: TIME }),
   v.object({ kind: v.literal('offset'), offset: OFFSET }),
 ]);
 const MOVE = v.object({ topic: NAME, partition: INDEX, from: v.nullable(OFFSET), to: OFFSET });
 const COMMITTED = v.object({ topic: NAME, partition: INDEX, offset: OFFSET });
 /** A dry run on Kafka has no ends. */
-const RESEND = v.object({ group: NAME, until: v.optional(LETTER_ENDS) });
+const RESEND = v.object({ group: NAME, until: v.optional(LETTER_ENDS), planned: v.optional(OFFSET) });
 const AT_LEAST_ONE = 'Enter a whole number from 1 to 2,147,483,647, or nothing for no limit';
 const LIMIT = v.pipe(
   v.number(AT_LEAST_ONE),
@@ -59,12 +60,13 @@ export const GROUP_ACTIONS = {
     resendDeadLetters(client, group, { isDryRun: true, signal }),
   ),
 
-  resendDeadLetters: change(RESEND, async ({ group, until }, { client, signal }) => {
+  resendDeadLetters: change(RESEND, async ({ group, until, planned = 0 }, { client, signal }) => {
     try {
       const { records, topics, skipped } = await resendDeadLetters(client, group, { isDryRun: false, until, signal });
       const to = topics.length === 0 ? '' : `, with copies in ${listed(topics.map((topic) => `\`${topic}\``))}`;
       const rest = skipped === 0 ? '' : `. ${whole(skipped)} could not be sent`;
-      return `Sent ${counted(records, 'dead letter')} of \`${group}\`${to}${rest}`;
+      const gone = skipped === 0 && records < planned ? `. ${goneMeanwhile(planned - records)}` : '';
+      return `Sent ${counted(records, 'dead letter')} of \`${group}\`${to}${rest}${gone}`;
     } catch (error) {
       throw error instanceof PartlyHandledError ? new PartialChange(error.message) : error;
     }

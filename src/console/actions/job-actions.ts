@@ -1,30 +1,44 @@
 import * as v from 'valibot';
-import type { KafkaClient } from '../../client/kafka-client.ts';
-import { type JobGroup, openJobGroup } from '../../client/operations/jobs/ask-jobs.ts';
 import { handleDeadJobs, PartlyHandledError } from '../../client/operations/jobs/handle-dead-jobs.ts';
 import { STATES_WITH_LISTS } from '../../client/operations/jobs/job.ts';
 import { listJobs } from '../../client/operations/jobs/list-jobs.ts';
-import type { Context } from '../context.ts';
 import { counted } from '../format.ts';
+import { goneMeanwhile } from '../job-texts.ts';
+import { inGroup } from '../records/in-group.ts';
 import { jobRow } from '../records/job-row.ts';
-import { change, INDEX, LETTER_ENDS, NAME, OFFSET, PartialChange, question } from './action.ts';
+import { change, INDEX, LETTER_ENDS, NAME, OFFSET, PartialChange, question, TIME } from './action.ts';
 
 const PAGE_JOBS = 50;
 const SEARCH_MS_MAX = 10_000;
 const PLACE = v.object({ topic: NAME, partition: INDEX, offset: OFFSET });
-const SELECTION = v.object({
-  jobs: v.optional(v.pipe(v.array(v.object({ ...PLACE.entries, round: v.optional(INDEX) })), v.nonEmpty())),
+const DEAD_FILTER = v.object({
   key: v.optional(v.string()),
+  id: v.optional(v.string()),
   reason: v.optional(v.string()),
+  reasonLike: v.optional(v.string()),
+});
+const FILTER = v.pipe(
+  v.object({ ...DEAD_FILTER.entries, dueFromMs: v.optional(TIME), dueUntilMs: v.optional(TIME) }),
+  v.forward(
+    v.check(
+      ({ dueFromMs = -1, dueUntilMs }) => dueUntilMs === undefined || dueUntilMs > dueFromMs,
+      'Enter a time after the start',
+    ),
+    ['dueUntilMs'],
+  ),
+);
+const SELECTION = v.object({
+  ...DEAD_FILTER.entries,
+  jobs: v.optional(v.pipe(v.array(v.object({ ...PLACE.entries, round: v.optional(INDEX) })), v.nonEmpty())),
 });
 const HANDLING = v.object({ group: NAME, how: v.picklist(['retried', 'discarded']), selection: SELECTION });
 
 export const JOB_ACTIONS = {
   jobs: question(
-    v.object({ group: NAME, state: v.picklist(STATES_WITH_LISTS), from: v.optional(PLACE), selection: SELECTION }),
-    ({ group, selection: filter, ...page }, context) =>
+    v.object({ group: NAME, state: v.picklist(STATES_WITH_LISTS), from: v.optional(PLACE), filter: FILTER }),
+    ({ group, ...page }, context) =>
       inGroup(group, context, async (client, jobGroup) => {
-        const request = { ...page, filter, limit: PAGE_JOBS, searchMsMax: SEARCH_MS_MAX, signal: context.signal };
+        const request = { ...page, limit: PAGE_JOBS, searchMsMax: SEARCH_MS_MAX, signal: context.signal };
         const { jobs, ...rest } = await listJobs(client, jobGroup, request);
         return { ...rest, jobs: jobs.map(jobRow) };
       }),
@@ -37,32 +51,19 @@ export const JOB_ACTIONS = {
     }),
   ),
 
+  /** `planned` is the number of jobs that the dry run has counted. */
   handleDeadJobs: change(
-    v.object({ ...HANDLING.entries, until: LETTER_ENDS }),
-    ({ group, how, selection, until }, context) =>
+    v.object({ ...HANDLING.entries, until: LETTER_ENDS, planned: OFFSET }),
+    ({ group, how, selection, until, planned }, context) =>
       inGroup(group, context, async (client, jobGroup) => {
         const request = { how, selection, until, isDryRun: false, signal: context.signal };
         const { jobs, rejected, problems } = await handleDeadJobs(client, jobGroup, request).catch((error: unknown) => {
           throw error instanceof PartlyHandledError ? new PartialChange(error.message) : error;
         });
         const done = `${how === 'retried' ? 'Retried' : 'Discarded'} ${counted(jobs, 'dead job')} of \`${group}\``;
-        if (rejected === 0) return done;
+        if (rejected === 0) return jobs < planned ? `${done}. ${goneMeanwhile(planned - jobs)}` : done;
         const rest = `${counted(rejected, 'job')} cannot be ${how}: ${problems[0]}`;
         throw jobs === 0 ? new Error(rest) : new PartialChange(`${done}. ${rest}`);
       }),
   ),
 };
-
-/** A leader may read its log before it responds, and must not hold up the shared connection meanwhile. */
-async function inGroup<Result>(
-  group: string,
-  { client }: Context,
-  work: (client: KafkaClient, jobGroup: JobGroup) => Promise<Result>,
-): Promise<Result> {
-  const own = client.fork();
-  try {
-    return await work(own, await openJobGroup(own, group));
-  } finally {
-    own.close();
-  }
-}

@@ -4,6 +4,7 @@ import { partitionsOf, type TopicPartition } from '../../client/topic-partition.
 import type { Context } from '../context.ts';
 import { listed } from '../format.ts';
 import { exportRecords } from '../records/export-records.ts';
+import { findJobs } from '../records/find-jobs.ts';
 import { followRecords } from '../records/follow-records.ts';
 import { readDecoded } from '../records/read-decoded.ts';
 import { RecordFilter } from '../records/record-filter.ts';
@@ -70,6 +71,11 @@ export const STREAMS = {
     if (unheard.length > 0) throw new Error(`No leader responded for partition ${listed(unheard, 10)}`);
     yield* exportRecords({ ...input, spans, filter: filterOf(input) }, context);
   }),
+
+  findJobs: question(
+    v.object({ text: v.pipe(TEXT, v.nonEmpty('Enter a name, a key or an id')) }),
+    ({ text }, context) => findJobs(text, context),
+  ),
 
   live: question(LIVE, async function* (input, context) {
     const { client, signal } = context;

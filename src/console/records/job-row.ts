@@ -1,6 +1,6 @@
 /** Jobs as text for a browser. */
 import type { Job } from '../../client/operations/jobs/job.ts';
-import { printable } from '../../std/printable.ts';
+import { inWrittenOrder, printable } from '../../std/printable.ts';
 import { lineFrom } from './record-row.ts';
 
 export interface JobRow extends Omit<Job, 'content'> {
@@ -11,7 +11,8 @@ export interface JobRow extends Omit<Job, 'content'> {
 }
 
 export function jobRow({ content, reason, memberId, ...job }: Job): JobRow {
-  const line = (bytes: Uint8Array | null | undefined): string | null => (bytes ? lineFrom(bytes, 0) : null);
+  const line = (bytes: Uint8Array | null | undefined): string | null =>
+    bytes ? inWrittenOrder(lineFrom(bytes, 0)) : null;
   return {
     ...job,
     reason: reason && printable(reason),

@@ -1,6 +1,7 @@
 import { accessView } from './access-view.ts';
 import { brokersView } from './brokers-view.ts';
 import { clusterView } from './cluster-view.ts';
+import { findJobsView } from './find-jobs-view.ts';
 import { groupView } from './group-view.ts';
 import { groupsView } from './groups-view.ts';
 import { jobsView } from './jobs-view.ts';
@@ -27,6 +28,7 @@ export const VIEWS = {
   groups: { data: groupsView },
   group: { data: groupView },
   jobs: { data: jobsView },
+  'find-jobs': { data: findJobsView },
   transactions: { data: transactionsView },
   brokers: { data: brokersView },
   cluster: { data: clusterView, everyMs: 1000 },

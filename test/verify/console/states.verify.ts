@@ -21,8 +21,8 @@ const LONG_TOPIC = `${'north-coast.warehouse-automation.'.repeat(7)}retry.0`;
 const SUBJECT = 'shop.money';
 const ODD_GROUP = `</script><b>$& ${'a/../'.repeat(30)}`;
 
-/** The page of jobs needs a share group, and is in jobs.verify.ts. */
-const EXPECTED: Record<Exclude<PageName, 'jobs'>, Expected> = {
+/** The pages of jobs need a share group, and are in jobs.verify.ts. */
+const EXPECTED: Record<Exclude<PageName, 'jobs' | 'find-jobs'>, Expected> = {
   overview: { empty: 'ready for a first record', normal: /has been stuck.*yesterday/s, huge: /29\d others/ },
   problems: { empty: 'Nothing needs you', normal: 'If nothing is done', huge: 'Checked at' },
   topics: { empty: 'There are no topics yet', normal: 'stuck', huge: /1,00\d topics/ },

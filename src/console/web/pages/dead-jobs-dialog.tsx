@@ -35,15 +35,18 @@ export function DeadJobButtons({ object, ...props }: Props) {
   ));
 }
 
-function DeadJobsDialog({ group, how, selection: { jobs, key, reason }, done }: Handling & Pick<Props, 'done'>) {
+function DeadJobsDialog({ group, how, selection, done }: Handling & Pick<Props, 'done'>) {
+  const { jobs, key, id, reason, reasonLike } = selection;
   const places = jobs?.map(({ topic, partition, offset, round }) => ({ topic, partition, offset, round }));
-  const handling = { group, how, selection: { jobs: places, key, reason } };
+  const handling = { group, how, selection: { ...selection, jobs: places } };
   const { answer: plan, error } = useAnswer('planDeadJobs', handling);
   const { verb, effect } = WORDS[how];
   const choice: Word[] = [
     ...(jobs?.map((job) => ({ operand: placeName(job) })) ?? []),
     ...(key === undefined ? [] : ['--key', key]),
+    ...(id === undefined ? [] : ['--id', id]),
     ...(reason === undefined ? [] : ['--reason', reason]),
+    ...(reasonLike === undefined ? [] : ['--reason-like', reasonLike]),
   ];
   return (
     <Dialog
@@ -57,7 +60,7 @@ function DeadJobsDialog({ group, how, selection: { jobs, key, reason }, done }: 
       submit={
         plan?.jobs
           ? () =>
-              call('handleDeadJobs', { ...handling, until: plan.ends })
+              call('handleDeadJobs', { ...handling, until: plan.ends, planned: plan.jobs })
                 .then(toast)
                 .finally(done)
           : undefined
@@ -71,6 +74,8 @@ function DeadJobsDialog({ group, how, selection: { jobs, key, reason }, done }: 
           <Effects
             of={{
               ...(plan.jobs > 0 && { Jobs: namesOf(plan.examples.map(placeName), plan.jobs) }),
+              ...(plan.jobs === 0 &&
+                plan.handledBefore > 0 && { 'Already retried, discarded or resent': whole(plan.handledBefore) }),
               ...(plan.rejected > 0 && { [`Cannot be ${how}`]: whole(plan.rejected) }),
             }}
           />

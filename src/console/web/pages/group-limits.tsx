@@ -28,7 +28,7 @@ export function LimitButtons(props: Props) {
   );
 }
 
-function PauseDialog({ group, isPaused }: Props) {
+export function PauseDialog({ group, isPaused }: Omit<Props, 'limits'>) {
   async function submit(): Promise<void> {
     const done = await call('pauseGroup', { group, isPaused: !isPaused });
     toast(done, () => call('pauseGroup', { group, isPaused }));

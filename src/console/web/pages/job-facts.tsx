@@ -29,11 +29,12 @@ interface Props {
 }
 
 export function JobFacts({ group, job, changed }: Props) {
-  const { state, id, attempts, round, memberId, sinceMs, nextMs, reason, letter } = job;
+  const { state, id, key, attempts, round, memberId, sinceMs, nextMs, reason, letter } = job;
   const { title, since = 'Since', note } = STATES[state];
   const facts: Record<string, ComponentChildren> = {
     Job: <a href={recordLink(job, job.offset)}>{placeName(job)}</a>,
     Id: id !== null && <span class="mono">{id}</span>,
+    Key: key !== null && <span class="mono">{key}</span>,
     Attempts: attempts !== null && `${attempts}`,
     'Died before': round > 0 && counted(round, 'time'),
     Member: memberId !== null && <span class="mono">{memberId}</span>,

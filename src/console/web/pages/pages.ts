@@ -3,6 +3,7 @@ import type { PageName } from '../../views/views.ts';
 import { Access } from './access.tsx';
 import { Brokers } from './brokers.tsx';
 import { Cluster } from './cluster.tsx';
+import { FindJobs } from './find-jobs.tsx';
 import { Group } from './group.tsx';
 import { Groups } from './groups.tsx';
 import { Jobs } from './jobs.tsx';
@@ -39,6 +40,7 @@ export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
   groups: { title: 'Groups', View: Groups, rail: { section: 2, letter: 'r' } },
   group: { title: 'Group', View: Group, under: 'groups', hasColumns: true },
   jobs: { title: 'Jobs', View: Jobs, under: 'groups' },
+  'find-jobs': { title: 'Find a job', View: FindJobs, under: 'groups' },
   transactions: { title: 'Transactions', View: Transactions, rail: { section: 2, letter: 'x' } },
   brokers: { title: 'Brokers', View: Brokers, rail: { section: 3, letter: 'b' } },
   cluster: { title: 'Cluster', View: Cluster, rail: { section: 3, letter: 'c' }, hasColumns: true },

@@ -1,4 +1,5 @@
 /** The parts of a group's page that only share groups have. */
+import { NO_REASON } from '../../../client/operations/jobs/job-filter.ts';
 import { printable } from '../../../std/printable.ts';
 import { counted, listed, short, whole } from '../../format.ts';
 import { jobsLink, link, recordLink, topicLink } from '../../links.ts';
@@ -25,11 +26,12 @@ const COUNTS = [
   { name: 'scheduled', title: 'Scheduled', meaning: 'not due yet', isRare: true, list: 'scheduled' },
   { name: 'accepted', title: 'Accepted', meaning: 'so far' },
   { name: 'retried', title: 'Retried', meaning: 'attempts so far' },
-  { name: 'dead', title: 'Dead', meaning: 'given up so far', list: 'dead' },
+  { name: 'dead', title: 'Dead', meaning: 'given up', list: 'dead' },
   { name: 'deleted', title: 'Deleted', meaning: 'never processed', isRare: true },
 ] as const;
 
-function countOf({ counts, scheduled }: Row, name: (typeof COUNTS)[number]['name']): number | null {
+function countOf({ counts, scheduled, openDead }: Row, name: (typeof COUNTS)[number]['name']): number | null {
+  if (name === 'dead') return openDead;
   return name === 'scheduled' ? scheduled : (counts?.[name] ?? null);
 }
 
@@ -39,9 +41,9 @@ function countsOf(positions: readonly Row[]) {
   return totals.filter((each) => each.total > 0 || !('isRare' in each));
 }
 
-export function ShareTotals({ group, positions }: Share & { group: string }) {
+export function ShareTotals({ group, positions, settings }: Share & { group: string }) {
   const counts = countsOf(positions);
-  const openDead = sum(positions, (row) => row.openDead ?? 0);
+  const died = sum(positions, (row) => row.counts?.dead ?? 0);
   return counts.length === 0 ? null : (
     <Section title="Records" aside={positions.some(({ isOffline }) => isOffline) && 'without the offline partitions'}>
       <dl class="totals">
@@ -49,7 +51,7 @@ export function ShareTotals({ group, positions }: Share & { group: string }) {
           <div key={title}>
             <dt>{title}</dt>
             <dd class="big">
-              {'list' in rest ? (
+              {'list' in rest && (name !== 'dead' || settings?.deadLetterTopic) ? (
                 <a href={jobsLink(group, rest.list)} aria-label={`${title}: ${short(total)}. List the jobs`}>
                   {short(total)}
                 </a>
@@ -57,9 +59,7 @@ export function ShareTotals({ group, positions }: Share & { group: string }) {
                 short(total)
               )}
             </dd>
-            <dd class="sub">
-              {name === 'dead' && openDead < total ? `so far, ${short(openDead)} not handled` : meaning}
-            </dd>
+            <dd class="sub">{name === 'dead' && total < died ? `not handled, of ${short(died)} so far` : meaning}</dd>
           </div>
         ))}
       </dl>
@@ -86,11 +86,15 @@ export function ShareFailures({ group, failures, settings }: Share & { group: st
             sortBy: ({ attempts }) => attempts,
           },
           {
-            title: 'Dead',
+            title: 'Died',
             class: 'r',
             width: 64,
-            cell: ({ dead }) =>
-              dead > 0 && settings?.deadLetterTopic ? <a href={jobsLink(group, 'dead')}>{short(dead)}</a> : short(dead),
+            cell: ({ dead, reason }) =>
+              dead > 0 && settings?.deadLetterTopic ? (
+                <a href={jobsLink(group, 'dead', { reasonLike: reason || NO_REASON })}>{short(dead)}</a>
+              ) : (
+                short(dead)
+              ),
             sortBy: ({ dead }) => dead,
           },
           { title: 'Latest', class: 'r m', width: 120, cell: ({ timeMs }) => <Time ms={timeMs} precision="seconds" /> },
@@ -170,7 +174,9 @@ export function ResendDialog({ group }: { group: string }) {
       title="Send the dead letters again?"
       confirm={plan?.records ? `Send ${counted(plan.records, 'job')}` : 'Send'}
       submit={
-        plan?.records ? async () => toast(await call('resendDeadLetters', { group, until: plan.ends })) : undefined
+        plan?.records
+          ? async () => toast(await call('resendDeadLetters', { group, until: plan.ends, planned: plan.records }))
+          : undefined
       }
     >
       <Refusal text={error} />
