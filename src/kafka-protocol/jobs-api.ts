@@ -35,7 +35,7 @@ export const LISTED_STATES = ['running', 'retrying', 'scheduled'] as const;
 export type ListedState = (typeof LISTED_STATES)[number];
 
 /** A leader calls a job dead only while it waits for its dead letter. After that, the job is finished. */
-export type LeaderJobState = ListedState | 'waiting' | 'dead' | 'finished' | 'deleted';
+export type LeaderJobState = ListedState | 'waiting' | 'dead' | 'finished' | 'cancelled' | 'deleted';
 
 /**
  * What can be done with a dead letter. Stored by position. `copied` says that its record has been appended.

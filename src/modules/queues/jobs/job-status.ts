@@ -7,7 +7,7 @@ import type { SharePartition } from '../share-partition.ts';
 
 /** The fields are those of the Jobs API. */
 export interface JobStatus {
-  readonly state: LeaderJobState | 'cancelled';
+  readonly state: LeaderJobState;
   readonly attempts: number;
   readonly memberId?: string;
   readonly sinceMs?: number;

@@ -99,6 +99,7 @@ async function cancelRacesWithFetch(seed: number): Promise<void> {
     }
     if ((await cluster.step(outcome)) === 'cancelled') cancelled.push(offset);
     else if (round % 20 !== 19) running.push(offset);
+    // A pause hands back the jobs that have not started.
     await time.runFor(20);
   }
   await stage.untilFinished(60);
