@@ -85,22 +85,21 @@ async function cancelRacesWithFetch(seed: number): Promise<void> {
     }),
   );
   const [cancelled, running]: [number[], number[]] = [[], []];
-  for (let round = 0; round < 60; round++) {
-    process.worker!.pause();
-    await time.runFor(100);
-    const { offset } = await cluster.step(queue.add({ id: `${round}`, value: '' }));
-    time.after(random.next() * 4, process.worker!.resume);
-    const outcome = cluster.client.sleep(random.next() * 4).then(() => queue.cancel(`${round}`, { offset }));
-    if (round % 20 === 19) {
+  const other = await openJobs(cluster);
+  for (let offset = 0; offset < 60; offset++) {
+    await cluster.step(Promise.all([other.get('any'), cluster.client.sleep(100)]));
+    const added = queue.add({ id: `${offset}`, value: '' });
+    const outcome = cluster.client.sleep(random.next() * 12).then(() => other.cancel(`${offset}`, { offset }));
+    const failsOver = offset % 20 === 19;
+    if (failsOver) {
       const { leader } = stage;
       await time.runFor(random.next() * 8);
       await stage.failOver();
       leader.start();
     }
-    if ((await cluster.step(outcome)) === 'cancelled') cancelled.push(offset);
-    else if (round % 20 !== 19) running.push(offset);
-    // A pause hands back the jobs that have not started.
-    await time.runFor(20);
+    const [result] = await cluster.step(Promise.all([outcome, added]));
+    if (result === 'cancelled') cancelled.push(offset);
+    else if (result === 'running' && !failsOver) running.push(offset);
   }
   await stage.untilFinished(60);
   expectSame(
@@ -113,7 +112,7 @@ async function cancelRacesWithFetch(seed: number): Promise<void> {
     running.filter((offset) => !started.has(offset)),
     [],
   );
-  expectSame('Both sides have won', [cancelled.length > 0, started.size > 0], [true, true]);
+  expectSame('Both sides have won', [cancelled.length > 0, running.length > 0], [true, true]);
 }
 
 /** The response to a cancellation is lost, and another process adds a new job before the request is repeated. */
