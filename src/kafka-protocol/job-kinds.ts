@@ -1,4 +1,5 @@
 /** What decides a job's place in its queue. A set of kinds is a number, and partitions store those. */
+import type { OffsetRange } from '../std/offset-range.ts';
 import { JOB_HEADER } from './job-headers.ts';
 import type { RecordCursor, RecordHeader } from './record-cursor.ts';
 import { RUN_AT_HEADER } from './run-at-header.ts';
@@ -12,6 +13,11 @@ export const KIND = { high: 1, normal: 2, low: 4, keyed: 8, keyless: 16, timed: 
 export const PRIORITIZED = KIND.high | KIND.low;
 /** The kinds of jobs that may run out of the order of the log. */
 export const MARKED = PRIORITIZED | KIND.timed | KIND.tick;
+
+/** Its records have none but these kinds. */
+export interface KindNote extends OffsetRange {
+  readonly kinds: number;
+}
 
 const NAMES = {
   priority: Buffer.from(JOB_HEADER.priority),

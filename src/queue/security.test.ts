@@ -119,7 +119,9 @@ test('a queue needs only Write, DescribeConfigs for delays, and names what its c
   await add([{ value: 'first' }, { value: 'second' }]);
   await expect(add({ value: 'third', delayMs: 1000 })).rejects.toThrow('DescribeConfigs on topic later');
   await allow(OPERATION.DESCRIBE_CONFIGS);
-  await add({ value: 'third', delayMs: 3_600_000 });
+  await add({ id: 'third', value: 'third', delayMs: 3_600_000 });
+  await expect(queue.get('third')).rejects.toThrow('The queue needs the permission Read on topic later');
+  expect(await queue.cancel('other')).toBe('not-found');
 
   for (const [call, permission, resourceType, resourceName, operation] of [
     [counts, 'Describe on group mailer', RESOURCE.GROUP, 'mailer', OPERATION.DESCRIBE],
@@ -132,6 +134,12 @@ test('a queue needs only Write, DescribeConfigs for delays, and names what its c
   }
   await pause('mailer');
   expect(await counts('mailer')).toMatchObject({ waiting: 2, scheduled: 1, isPaused: true });
+  expect(await queue.get('third', { group: 'mailer' })).toMatchObject({ state: 'scheduled' });
+  await expect(queue.get('third', { group: 'other' })).rejects.toThrow('Describe on group other');
+  await admin.deleteAcls({
+    filters: [{ ...rule, resourceType: RESOURCE.TOPIC, resourceName: 'later', operation: OPERATION.WRITE }],
+  });
+  await expect(queue.cancel('third')).rejects.toThrow('The queue needs the permission Write on topic later');
 });
 
 test('sending dead letters again needs each permission of the manual, and a denied run skips no letter', async () => {

@@ -202,7 +202,7 @@ export const JOB_CONTROL_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'ticksPassBacklog',
     file: `${CORE}/scheduler-core.ts`,
-    find: "job.isTick ? 'log' : origin",
+    find: "isTick ? 'log' : origin",
     replace: 'origin',
   },
   {

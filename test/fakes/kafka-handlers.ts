@@ -2,6 +2,7 @@ import { findCoordinatorHandler } from '../../src/broker/handlers/find-coordinat
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
 import { groupHandlers } from '../../src/modules/groups/handlers/group-handlers.ts';
+import { jobIdsHandler } from '../../src/modules/queues/job-ids/job-ids-handler.ts';
 import { jobsHandler } from '../../src/modules/queues/jobs/jobs-handler.ts';
 import { LetterMarker } from '../../src/modules/queues/jobs/letter-marker.ts';
 import { LedShares } from '../../src/modules/queues/led-shares.ts';
@@ -46,6 +47,7 @@ export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom):
   for (const handler of shareHandlers({ ...broker.services, shares, sessions })) handlers.add(handler);
   handlers.add(jobsHandler({ ...broker.services, shares, marker: new LetterMarker(broker.services.clock, () => []) }));
   // The fake broker's logs are no partitions, so no request gets as far as the schedules.
+  handlers.add(jobIdsHandler({ ...broker.services, shares, nowMs: () => 0 }));
   handlers.add(schedulesHandler({ ...broker.services, schedules: {} as LedSchedules }));
   return handlers;
 }

@@ -15,6 +15,7 @@ import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, encodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import { jobIdsApi } from '../../kafka-protocol/job-ids-api.ts';
 import { jobsApi } from '../../kafka-protocol/jobs-api.ts';
 import { consumerGroupDescribeApi } from '../../kafka-protocol/messages/consumer-group-describe.ts';
 import { consumerGroupHeartbeatApi } from '../../kafka-protocol/messages/consumer-group-heartbeat.ts';
@@ -220,6 +221,9 @@ describe('handlers', () => {
     await ask(shareAcknowledgeApi, { ...session, shareSessionEpoch: 1 });
     for (const action of ['forget', 'copy'])
       await ask(jobsApi, { action, groupId: 'shared', topic: 't', partition: 0 });
+    const place = { topic: 't', partition: 0, partitionCount: 1, topicId: broker.partition('t').topicId };
+    for (const action of ['get', 'cancel'])
+      await ask(jobIdsApi, { ...place, action, groupId: 'shared', hash: new Uint8Array(0) });
     await ask(BACKUP.status.api, { command: 'status', topic: null, options: Buffer.from('{}') });
     const named = [...served.handlers.all()].map(({ api, access }) => [api.name, sorted(access)]);
     expect(Object.fromEntries([...asked].map(([name, set]) => [name, sorted([...set])]))).toEqual(

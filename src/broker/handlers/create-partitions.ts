@@ -43,8 +43,8 @@ export function createPartitionsHandler({ cluster, audit, refuseGrowth }: Handle
         guarded.map(async ({ name, count }) => {
           const topic = cluster.image.topics.get(name);
           if (topic === undefined || count <= topic.partitions.length) return;
-          const refusal = await refuseGrowth?.(topic, count, validateOnly);
-          if (refusal !== undefined) refusals.set(name, refusal);
+          const errorMessage = await refuseGrowth?.(topic, count, validateOnly);
+          if (errorMessage !== undefined) refusals.set(name, { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage });
         }),
       );
       const accepted = request.topics

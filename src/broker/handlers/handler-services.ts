@@ -5,7 +5,6 @@ import type { Clock, Timers } from '../../std/environment.ts';
 import { Histogram } from '../../std/histogram.ts';
 import type { Log } from '../../std/log.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { Outcome } from '../cluster/controller/change-outcomes.ts';
 import type { TopicImage } from '../cluster/metadata/metadata-image.ts';
 import type { PreferredLeaders } from '../cluster/placement/preferred-leaders.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -44,7 +43,7 @@ export interface HandlerServices {
   recordRefusal(): string | undefined;
   /** Why the topic must not grow to `count` partitions, if it must not. */
   readonly refuseGrowth?:
-    | ((topic: TopicImage, count: number, isDryRun: boolean) => Promise<Outcome | undefined>)
+    | ((topic: TopicImage, count: number, isDryRun: boolean) => Promise<string | undefined>)
     | undefined;
   /** Space on the data directory's file system. */
   space(): Promise<{ freeBytes: number; totalBytes: number }>;

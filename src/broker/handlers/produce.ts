@@ -139,7 +139,7 @@ function produce(
           ),
         );
       else if (records === null) done(failedProduce(ErrorCode.INVALID_RECORD, 'Records are missing'));
-      else if (partitionCount !== -1 && partitionCount !== topic!.partitions.length)
+      else if (hasIds && partitionCount !== -1 && partitionCount !== topic!.partitions.length)
         done(failedProduce(ErrorCode.NOT_ENOUGH_REPLICAS, 'The job ids were placed by another number of partitions'));
       else if (access === undefined) route!.add(topic!, placement!, records, done);
       else access.log.produce(records, hasIds ? { ...options, jobIds } : options, done);

@@ -4,18 +4,12 @@
  *
  *     notes = markedTo int64 | prioritizedTo int64 | count int32 × (from int64 | to int64 | kinds uvarint)
  */
-import { KIND, MARKED, PRIORITIZED } from '../../../kafka-protocol/job-kinds.ts';
-import type { OffsetRange } from '../../../std/offset-range.ts';
+import { KIND, type KindNote, MARKED, PRIORITIZED } from '../../../kafka-protocol/job-kinds.ts';
 import { int64, type Layout, list, struct, uvarint } from '../../calls/binary.ts';
 
 /** Apply depends on these. A shorter stretch takes the next batch whatever its kinds are. */
 const NOTE_OFFSETS_MIN = 64;
 const NOTES_MAX = 512;
-
-export interface KindNote extends OffsetRange {
-  /** See kafka-protocol/job-kinds.ts. */
-  readonly kinds: number;
-}
 
 const STORED = struct({
   markedTo: int64,

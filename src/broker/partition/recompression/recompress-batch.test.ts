@@ -3,6 +3,7 @@ import { compress } from '../../../kafka-protocol/compress.ts';
 import { Codec } from '../../../kafka-protocol/compression.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { InspectionLimits } from '../../../kafka-protocol/inspect-batch.ts';
+import { KIND } from '../../../kafka-protocol/job-kinds.ts';
 import { encodeRecordBatch, type NewRecord } from '../../../kafka-protocol/records.ts';
 import { recompressBatch } from './recompress-batch.ts';
 
@@ -27,7 +28,12 @@ test('gives the batch that its producer would have sent with the other codec', (
   for (const from of Object.values(Codec)) {
     for (const to of Object.values(Codec)) {
       const bytes = Uint8Array.from(batchOf(to));
-      expect(convert(batchOf(from), to)).toEqual({ kind: 'recompressed', bytes, maxTimestamp: 900 });
+      expect(convert(batchOf(from), to)).toEqual({
+        kind: 'recompressed',
+        bytes,
+        kinds: KIND.normal | KIND.keyed,
+        maxTimestamp: 900,
+      });
     }
   }
 });

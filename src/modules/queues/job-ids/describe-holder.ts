@@ -1,5 +1,4 @@
 /** Tells the state and the record of the job that has an id. */
-import type { IdRow } from '../../../broker/partition/jobs/id-table.ts';
 import type { Partition } from '../../../broker/partition/partition.ts';
 import { scanRecords } from '../../../broker/partition/scan-records.ts';
 import { spanOf } from '../../../broker/partition/shares/offset-ranges.ts';
@@ -23,7 +22,7 @@ type Status = Pick<JobStatus, 'attempts' | 'nextMs'> & { readonly state: FoundSt
 export async function describeHolder(
   { shares }: HolderServices,
   log: Partition,
-  { offset, runAtMs }: IdRow,
+  { offset, runAtMs }: { readonly offset: number; readonly runAtMs: number | undefined },
   groupId: string,
 ): Promise<JobIdsResponse | undefined> {
   const groupIds = [...log.shares].flatMap(([id, { skippedTo }]) =>

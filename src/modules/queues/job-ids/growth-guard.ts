@@ -4,12 +4,10 @@
  */
 import { definePeerService, json } from '../../../broker/calls/peer-service.ts';
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
-import type { Outcome } from '../../../broker/cluster/controller/change-outcomes.ts';
 import type { TopicImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import { confirmed } from '../../../broker/handlers/partition-access.ts';
 import type { Partition } from '../../../broker/partition/partition.ts';
 import { shortened } from '../../../broker/security/shortened.ts';
-import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import type { Clock } from '../../../std/environment.ts';
@@ -67,17 +65,16 @@ export class GrowthGuard {
   }
 
   /** Undefined if the topic may grow. The first round keeps a rejected request from holding up any ids. */
-  async refuse(topic: TopicImage, count: number, isDryRun: boolean): Promise<Outcome | undefined> {
+  async refuse(topic: TopicImage, count: number, isDryRun: boolean): Promise<string | undefined> {
     if (this.#options.cluster.image.featureLevel < LEVEL.cancelledJobs) return undefined;
     for (const suspendsIds of isDryRun ? [false] : [false, true]) {
       const responses = await this.#ask(topic, suspendsIds);
       const obstacle = responses.find((each) => each.obstacle !== undefined)?.obstacle;
       const force = flotillaCommand('topics', 'alter', { operand: topic.name }, '--partitions', `${count}`, '--force');
-      const refusal = (errorMessage: string): Outcome => ({ errorCode: ErrorCode.POLICY_VIOLATION, errorMessage });
-      if (obstacle !== undefined) return refusal(`${obstacle}. Wait until that has ended, or accept it with ${force}`);
+      if (obstacle !== undefined) return `${obstacle}. Wait until that has ended, or accept it with ${force}`;
       // Kafka adds partitions while others are offline, so only a queue waits for them.
       if (responses.some(({ isUnsure }) => isUnsure) && QUEUE_CONFIGS.some((name) => topic.configs.has(name)))
-        return refusal(`A partition of this queue has no leader, and may have job ids. Try again, or run ${force}`);
+        return `A partition of this queue has no leader, and may have job ids. Try again, or run ${force}`;
     }
     return undefined;
   }

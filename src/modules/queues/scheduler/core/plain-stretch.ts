@@ -1,5 +1,4 @@
-import type { KindNote } from '../../../../broker/partition/jobs/kind-notes.ts';
-import { KIND, onlyPriorityOf, type Priority } from '../../../../kafka-protocol/job-kinds.ts';
+import { KIND, type KindNote, onlyPriorityOf, type Priority } from '../../../../kafka-protocol/job-kinds.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
 
 /** Jobs that all go to the same place, so the leader need not read them to get past them. */

@@ -12,7 +12,6 @@ import TinyQueue from 'tinyqueue';
 import type { DelayBlock, DelayedJob } from '../../../../broker/partition/shares/delay-block.ts';
 import { OffsetRanges, type OffsetsView, sizeOf, spansOf } from '../../../../broker/partition/shares/offset-ranges.ts';
 import { assert, unreachable } from '../../../../std/assert.ts';
-import { entryOf } from '../../../../std/entry-of.ts';
 import { contains, type OffsetRange } from '../../../../std/offset-range.ts';
 import { Backlog } from './backlog.ts';
 import { READS_AT_ONCE } from './clusters.ts';
@@ -555,15 +554,16 @@ export class SchedulerCore {
   #makeReady(jobs: readonly Job[], origin: Origin): void {
     if (jobs.length === 0) return;
     const { cancelled } = this.#situation;
+    const laneOf = ({ priority, isTick }: Job): Lane => this.#ready.lanes.of(priority, isTick ? 'log' : origin);
     const skipped: Job[] = [];
-    const keyless = new Map<Lane, Job[]>();
+    const keyless: Job[] = [];
     for (const job of jobs) {
-      const lane = this.#ready.lanes.of(job.priority, job.isTick ? 'log' : origin);
       if (cancelled.at(job.offset)) skipped.push(job);
-      else if (job.key !== undefined) this.#ready.add(job.offset, job.key, lane);
-      else entryOf(keyless, lane, () => []).push(job);
+      else if (job.key === undefined) keyless.push(job);
+      else this.#ready.add(job.offset, job.key, laneOf(job));
     }
-    for (const [lane, some] of keyless) for (const range of spansOf(some)) this.#ready.addUnordered(range, lane);
+    for (const [lane, some] of Map.groupBy(keyless, laneOf))
+      for (const range of spansOf(some)) this.#ready.addUnordered(range, lane);
     if (skipped.length > 0) this.#emit({ kind: 'skip', ranges: spansOf(skipped) });
   }
 

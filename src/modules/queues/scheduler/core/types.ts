@@ -1,9 +1,8 @@
 /** What goes into the scheduler's core, and what comes out. `docs/internals/queues.md` defines the words. */
 
-import type { KindNotes } from '../../../../broker/partition/jobs/kind-notes.ts';
 import type { DelayBlock, DelayedJob, Rescheduling } from '../../../../broker/partition/shares/delay-block.ts';
 import type { OffsetsView } from '../../../../broker/partition/shares/offset-ranges.ts';
-import type { Priority } from '../../../../kafka-protocol/job-kinds.ts';
+import type { KindNote, Priority } from '../../../../kafka-protocol/job-kinds.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
 
 export interface Job {
@@ -54,7 +53,8 @@ export interface Situation {
   readonly blockedMax: number;
   /** Whether the records of further promoted jobs can be kept in memory until they are delivered. */
   readonly hasRoomForCopies: boolean;
-  readonly notes: Pick<KindNotes, 'markedTo' | 'prioritizedTo' | 'stretchAt'>;
+  /** See broker/partition/jobs/kind-notes.ts. */
+  readonly notes: { readonly markedTo: number; readonly prioritizedTo: number; stretchAt(from: number): KindNote };
   readonly cancelled: OffsetsView<true>;
   /** The average, which stands for the size of records that are not read. */
   readonly bytesPerJob: number;
