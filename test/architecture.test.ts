@@ -210,10 +210,10 @@ describe('source tree', () => {
     expect(violations).toEqual([]);
   });
 
-  it("keeps the scheduler's core pure: it imports its own files, ranges, blocks and assertions, and awaits nothing", () => {
+  it("keeps the scheduler's core pure: it imports its own files, ranges, blocks, kinds of jobs and assertions, and awaits nothing", () => {
     const core = files.filter((file) => file.path.startsWith('src/modules/queues/scheduler/core/') && !isTest(file));
     const allowed =
-      /\/queues\/scheduler\/core\/|\/shares\/(delay-block|offset-ranges)\.ts$|\/std\/(assert|offset-range)\.ts$/;
+      /\/queues\/scheduler\/core\/|\/job-kinds\.ts|\/shares\/(delay-block|offset-ranges)\.ts$|\/std\/(assert|offset-range)\.ts$/;
     expect(core.length).toBeGreaterThan(0);
     expect(core.flatMap(importsOf).filter((target) => !allowed.test(target))).toEqual([]);
     expect(core.filter(({ text }) => /\b(async|await|Promise)\b/.test(text)).map(({ path }) => path)).toEqual([]);
