@@ -3,7 +3,7 @@
  * brokers close the connection.
  */
 import { type DecodedResponseOf, defineApi, type RequestOf, type ResponseOf } from './api.ts';
-import { bytes, int16, int32, int64, string, text, uuid } from './schema.ts';
+import { array, bool, bytes, int16, int32, int64, string, text, uuid } from './schema.ts';
 
 export const JOB_ID_ACTIONS = [
   /** Returns the offset of the job that has the id. */
@@ -12,7 +12,12 @@ export const JOB_ID_ACTIONS = [
   'get',
   /** Cancels the job at `offset`, if it has the id. A repeated or late request therefore hits no newer job. */
   'cancel',
+  /** Counts the cancelled jobs from `offset` on, and lists the first of them. It needs no `hash`. */
+  'listCancelled',
 ] as const;
+
+/** `listCancelled` lists those within so many offsets. */
+export const LISTED_OFFSETS = 10_000;
 
 /** A job is `finished` once it is accepted or dead, and is found only until the window of its id ends. */
 export type FoundState = 'scheduled' | 'waiting' | 'running' | 'retrying' | 'finished';
@@ -36,6 +41,8 @@ export const jobIdsApi = defineApi({
     /** Without it, `get` reports the group that has got furthest. */
     groupId: string('0+', { default: '' }),
     offset: int64('0+', { default: -1 }),
+    /** An earlier request may have cancelled the job. Otherwise a job that is cancelled already is `not-found`. */
+    isRepeated: bool('0+', { default: false }),
   },
   response: {
     throttleTimeMs: int32('0+', { default: 0 }),
@@ -51,6 +58,8 @@ export const jobIdsApi = defineApi({
     nextMs: int64('0+', { default: -1 }),
     /** A batch of the job's record alone, unless that is deleted. */
     batch: bytes('0+', { nullable: '0+', default: null }),
+    cancelledCount: int64('0+', { default: 0 }),
+    cancelled: array('0+', { from: int64('0+'), to: int64('0+') }, { default: [] }),
   },
 });
 

@@ -8,6 +8,9 @@ import { RUN_AT_HEADER } from './run-at-header.ts';
 export const PRIORITIES = ['high', 'normal', 'low'] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
+/** A priority is owed a turn whenever higher ones have had this many. */
+export const PASSES_PER_TURN = 15;
+
 /** Each record has one priority, and is keyed or keyless. Records that nobody has inspected are `unknown`. */
 export const KIND = { high: 1, normal: 2, low: 4, keyed: 8, keyless: 16, timed: 32, tick: 64, unknown: 128 } as const;
 export const PRIORITIZED = KIND.high | KIND.low;

@@ -1,4 +1,5 @@
 /** Divides the vacant slots among the leaders. A fetch reserves a slot for each job that it may bring. */
+import { PASSES_PER_TURN } from '../kafka-protocol/job-kinds.ts';
 import type { Fetch, LeaderSession } from './leader-session.ts';
 
 /** Without leases a wait cannot be interrupted, and holds up the acknowledgements on its connection. */
@@ -13,7 +14,7 @@ export interface Room {
 }
 
 /**
- * The leader that was asked longest ago comes first. Those with a backlog share the slots. The others may keep slots to
+ * The leader that was asked longest ago comes first. Those with a backlog share the slots, and a lower priority gets only a turn now and then. The others may keep slots to
  * wait for jobs only if no leader would go short. Otherwise they are watched, or polled if they cannot be.
  */
 export function divideSlots(all: readonly LeaderSession[], { vacant, holdsSuspect, nowMs }: Room): void {
@@ -25,6 +26,8 @@ export function divideSlots(all: readonly LeaderSession[], { vacant, holdsSuspec
   const isSuspectWanted = offering && !sessions.some(({ expected }) => expected.takesSuspect) && !holdsSuspect();
   const suspectSource = isSuspectWanted ? offering : undefined;
   const backlogs = sources.filter((session) => session.hasRecords || session === suspectSource);
+  const topRank = Math.min(...backlogs.map(({ rank }) => rank));
+  const served = backlogs.filter(({ rank, passes }) => rank === topRank || passes >= PASSES_PER_TURN);
   const mayWait = leaders.length === 1 || (backlogs.length === 0 && vacant >= leaders.length);
   let free = sessions.reduce((left, { expected }) => left - expected.slots, vacant);
 
@@ -32,7 +35,8 @@ export function divideSlots(all: readonly LeaderSession[], { vacant, holdsSuspec
     const hasBacklog = backlogs.includes(session);
     const isPolled = !session.givesLeases && nowMs - session.fetchedMs >= POLL_MS;
     const waitingSlots = mayWait ? Math.floor(vacant / leaders.length) : Number(isPolled);
-    const slots = Math.max(0, Math.min(free, hasBacklog ? Math.ceil(vacant / backlogs.length) : waitingSlots));
+    const backlogSlots = served.includes(session) ? Math.ceil(vacant / served.length) : 0;
+    const slots = Math.max(0, Math.min(free, hasBacklog ? backlogSlots : waitingSlots));
     if (session.givesLeases && !hasBacklog) return { slots, waitMs: WAIT_MS.interruptible, takesSuspect: false };
     const waitMs = mayWait && !session.givesLeases ? WAIT_MS[session.hasLocks ? 'withLocks' : 'idle'] : 0;
     return slots === 0 ? undefined : { slots, waitMs, takesSuspect: session === suspectSource };
@@ -40,6 +44,9 @@ export function divideSlots(all: readonly LeaderSession[], { vacant, holdsSuspec
   for (const session of sessions.filter(({ isReady }) => isReady)) {
     session.send(sources.includes(session) ? fetchFrom(session) : undefined);
     free -= session.expected.slots;
+    if (session.expected.slots === 0) continue;
+    session.passes = 0;
+    for (const lower of backlogs) if (lower.rank > session.rank) lower.passes++;
   }
   for (const session of sessions) {
     const areSlotsNeeded = !sources.includes(session) || (backlogs.length > 0 && free <= 0);

@@ -86,7 +86,7 @@ describe('a cancelled job', () => {
       expect(await queue.add({ id: 'a', value: 'new' })).toMatchObject({ isDuplicate: false, followsRunningJob: true });
       reject(new Error('It fails'));
       await cluster().waitForLag(topic);
-      expect([values, await queue.cancel('a', { offset })]).toEqual([['old', 'new'], 'running']);
+      expect([values, await queue.cancel('a', { offset })]).toEqual([['old', 'new'], 'not-found']);
       expect(await queue.counts(topic)).toMatchObject(NO_JOBS);
     },
   );
@@ -104,16 +104,30 @@ describe('a cancelled job', () => {
     await until(() => values.length === 2);
   });
 
-  test('can be cancelled again by its offset, which hits no newer job', async () => {
+  test('is not found again by its offset, which hits no newer job', async () => {
     const queue = await open('repeated');
     const { offset } = await queue.add({ id: 'a', value: 'old', idWindowMs: HOUR_MS });
     await queue.cancel('a');
     expect(await queue.add({ id: 'a', value: 'new' })).toMatchObject({ isDuplicate: false });
     expect([await queue.cancel('a', { offset }), await queue.cancel('a', { offset: 9 })]).toEqual([
-      'cancelled',
+      'not-found',
       'not-found',
     ]);
     expect(`${(await queue.get('a'))?.value}`).toBe('new');
+  });
+
+  test('is reported to only one of many callers', async () => {
+    const queues = await Promise.all([0, 1, 2, 3].map(() => open('callers')));
+    await queues[0]!.add({ id: 'a', value: 'a' });
+    const outcomes = await Promise.all(queues.map(({ cancel }) => cancel('a')));
+    expect(outcomes.toSorted()).toEqual(['cancelled', 'not-found', 'not-found', 'not-found']);
+  });
+
+  test('is not counted before the first worker either', async () => {
+    const queue = await open('unstarted');
+    await queue.add([0, 0, HOUR_MS, HOUR_MS].map((delayMs, at) => ({ id: `${at}`, value: '', delayMs })));
+    await Promise.all([queue.cancel('0'), queue.add({ id: '2', value: '', replace: true })]);
+    expect(await queue.counts('unstarted')).toMatchObject({ waiting: 2, scheduled: 1 });
   });
 
   test('is the one of the calls before, even if nobody awaits them', async () => {
@@ -164,6 +178,17 @@ describe('replace', () => {
     reject(new Error('It fails'));
     await cluster().waitForLag('replaced');
     expect(values).toEqual(['old', 'other', 'new']);
+  });
+
+  test('keeps what the headers of a found job say, unless a field says otherwise', async () => {
+    const queue = await open('moved');
+    await queue.add({ id: 'a', value: 'a', delayMs: HOUR_MS, priority: 'high', attempts: 2, backoffMs: 5 });
+    const { id, value, headers } = (await queue.get('a'))!;
+    await queue.add({ id, value, headers, runAt: new Date(1), attempts: 3, replace: true });
+    const moved = (await queue.get('a'))!;
+    expect(moved).toMatchObject({ state: 'waiting', priority: 'high' });
+    expect([`${moved.headers['flotilla-attempts']}`, `${moved.headers['flotilla-backoff-ms']}`]).toEqual(['3', '5']);
+    await expect(queue.add({ id, replace: true } as never)).rejects.toThrow('A replacement needs the whole job');
   });
 
   test('is a duplicate of a job that has started within its window', async () => {

@@ -15,14 +15,17 @@ import { unknownName } from './unknown-name.ts';
 
 export class CancelJobError extends Error {
   override name = 'CancelJobError';
-  readonly offset: number;
+  readonly retry: () => Promise<CancelOutcome>;
 
-  constructor(offset: number, cause: Error) {
-    super(`It is unknown whether the job was cancelled. Repeat the call with { offset: ${offset} }. ${cause.message}`, {
-      cause,
-    });
-    this.offset = offset;
+  constructor(cause: Error, retry: () => Promise<CancelOutcome>) {
+    super(`It is unknown whether the job was cancelled. Call error.retry() to find out. ${cause.message}`, { cause });
+    this.retry = retry;
   }
+}
+
+interface Target {
+  readonly offset?: number | undefined;
+  readonly isRepeated?: boolean;
 }
 
 export function idMethods(
@@ -47,7 +50,15 @@ export function idMethods(
       return call(begun, name, argument).finally(end);
     };
   }
-  const [get, cancel] = [method(getJob), method(cancelJob)];
+  const get = method(getJob);
+  const cancel: (name: JobName, target: Target) => Promise<CancelOutcome> = method(async (jobs, name, target) => {
+    const offset = target.offset ?? (await jobs.find(name));
+    if (offset === undefined) return 'not-found';
+    return jobs.cancel(name, offset, target.isRepeated).catch((error: Error) => {
+      if (error instanceof RequestError && !isRetriable(error.code)) throw error;
+      throw new CancelJobError(error, () => cancel(name, { offset, isRepeated: true }));
+    });
+  });
   return {
     async get(id: string, options?: GetOptions) {
       const { key, group } = checked(options, ['key', 'group']);
@@ -60,7 +71,7 @@ export function idMethods(
       const { key, offset } = checked(options, ['key', 'offset']);
       if (offset !== undefined && !(Number.isSafeInteger(offset) && offset >= 0))
         throw new TypeError("The option offset must be a job's offset");
-      return cancel(nameOf(id, key), offset).catch(needs(`Write on topic ${topic}`, [], 'queue'));
+      return cancel(nameOf(id, key), { offset }).catch(needs(`Write on topic ${topic}`, [], 'queue'));
     },
   };
 }
@@ -73,14 +84,6 @@ async function getJob(jobs: JobsById, name: JobName, group: string | undefined):
     { id: name.id, ...rest, nextAt: nextMs === undefined ? undefined : new Date(nextMs) },
     record,
   );
-}
-
-async function cancelJob(jobs: JobsById, name: JobName, given: number | undefined): Promise<CancelOutcome> {
-  const offset = given ?? (await jobs.find(name));
-  if (offset === undefined) return 'not-found';
-  return jobs.cancel(name, offset).catch((error: Error) => {
-    throw error instanceof RequestError && !isRetriable(error.code) ? error : new CancelJobError(offset, error);
-  });
 }
 
 function nameOf(id: string, key: GetOptions['key']): JobName {

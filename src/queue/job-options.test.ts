@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { queueCluster } from '../../test/support/queue-cluster.ts';
 import { until } from '../../test/support/until.ts';
@@ -44,6 +45,17 @@ describe('behind a backlog beyond the read-ahead', () => {
   });
 });
 
+test('urgent jobs in one partition pass the low ones of all others, which still get a share', async () => {
+  const queue = await open('spread', { partitions: 6 });
+  await queue.add(Array.from({ length: 3_000 }, () => ({ value: 'low', priority: 'low' as const })));
+  const { values } = await work('spread', {}, () => setImmediate());
+  await until(() => values.length > 20);
+  await queue.add(Array.from({ length: 100 }, () => ({ key: 'one', value: 'high', priority: 'high' as const })));
+  await until(() => values.filter((each) => each === 'high').length === 100);
+  const between = values.slice(values.indexOf('high'), values.lastIndexOf('high'));
+  expect(between.filter((each) => each === 'low').length).toSatisfy((count: number) => count >= 5 && count <= 40);
+});
+
 test('an urgent job never passes an earlier one of its key', async () => {
   const queue = await open('keys');
   const jobs = [
@@ -86,6 +98,8 @@ describe('data', () => {
   test.each([
     [{ data: { seen: new Set([1]) } }, 'The Set in seen would be lost'],
     [{ data: [Number.NaN] }, 'The NaN in 0 would be lost'],
+    [{ data: { query: new URLSearchParams('a=1') } }, 'The URLSearchParams in query would be lost'],
+    [{ data: { at: new Date('never') } }, 'The invalid Date in at would be lost'],
     [{ data: 1n }, 'cannot be stored as JSON'],
     [{ data: () => {} }, 'cannot be stored as JSON'],
     [{ data: 1, value: '1' }, 'value or data, but not both'],

@@ -10,6 +10,7 @@ import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import {
   ACQUIRE_MODE,
   type LockedRange,
+  NORMAL_RANK,
   SHARE_SESSION_EPOCH,
   shareAcknowledgeApi,
   shareFetchApi,
@@ -73,6 +74,10 @@ export class LeaderSession {
   givesLeases = false;
   /** Whether the broker has more records. Without leases, whether the last fetch brought any. */
   hasRecords = false;
+  /** The highest priority among those records, from 0 for `high`. */
+  rank = NORMAL_RANK;
+  /** The fetches from leaders with a higher priority since this one's last. */
+  passes = 0;
   hasSuspects = false;
   fetchedMs = Number.NEGATIVE_INFINITY;
   isClosed = false;
@@ -267,10 +272,11 @@ export class LeaderSession {
     };
     const response = await this.#link.ask({ api: shareFetchApi, body, waitMs }, this.#timeoutMs);
     const results = this.#partitionsOf(response);
-    const { leaseMs, deliveryLimit, hasRecords, hasSuspects } = response.worker;
+    const { leaseMs, deliveryLimit, hasRecords, hasSuspects, rank } = response.worker;
     this.expected = NO_FETCH;
     this.givesLeases = leaseMs > 0;
     this.hasRecords = hasRecords;
+    this.rank = rank;
     this.hasSuspects = hasSuspects;
     this.#lockMs = leaseMs || response.acquisitionLockTimeoutMs || this.#lockMs;
     this.#deliveryLimit = deliveryLimit || this.#deliveryLimit;

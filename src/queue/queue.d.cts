@@ -284,7 +284,7 @@ export interface FoundJob<Data = unknown>
 export interface CancelOptions {
   /** The key that the job was added with. An id belongs to its key. */
   key?: NewJob['key'];
-  /** Cancels only the job at this offset, and no newer one with its id. `add`, `get` and {@link CancelJobError} have it. */
+  /** Cancels the job only if it is the one at this offset, which `add` or `get` has reported. */
   offset?: number | undefined;
 }
 
@@ -293,8 +293,8 @@ export type CancelOutcome = 'cancelled' | 'running' | 'not-found';
 
 /** It is unknown whether `cancel` has cancelled its job. */
 export declare class CancelJobError extends Error {
-  /** Repeat the call with this `offset` to learn the outcome, without hitting a newer job. */
-  readonly offset: number;
+  /** Repeats the call for the same job, and resolves with its outcome. It hits no newer job with the id. */
+  retry(): Promise<CancelOutcome>;
 }
 
 /** What `openQueue` returns. Code that only adds jobs can take a {@link Queue}, which is easier to stub. */

@@ -202,7 +202,7 @@ export const JOB_CONTROL_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'ticksPassBacklog',
     file: `${CORE}/scheduler-core.ts`,
-    find: "isTick ? 'log' : origin",
+    find: "isTick ? 'tick' : origin",
     replace: 'origin',
   },
   {

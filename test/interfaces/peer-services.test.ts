@@ -30,6 +30,7 @@ import { SHARE_OFFSETS, START_SHARE } from '../../src/modules/groups/share/share
 import { SEES_KEY } from '../../src/modules/lake/topic-exports.ts';
 import * as lake from '../../src/modules/lake/topic-source.ts';
 import { WRITE_DEAD_LETTERS } from '../../src/modules/queues/dead-letters/dead-letter-topic.ts';
+import { BEFORE_GROWTH } from '../../src/modules/queues/job-ids/growth-guard.ts';
 import { NUDGE, REQUEST_PERMITS } from '../../src/modules/queues/limits/permit-calls.ts';
 import { LOST_LETTERS, NEEDED_LETTERS } from '../../src/modules/queues/retention/letter-calls.ts';
 import { VETO } from '../../src/modules/transactions/commit-vetoes.ts';
@@ -132,6 +133,11 @@ golden(
     `{${SOURCE[1]},"letters":[{"offset":7,"round":2,"checksum":5,"timestamp":9}]}`,
   ],
   [{ needed: [0] }, '{"needed":[0]}'],
+);
+golden(
+  BEFORE_GROWTH,
+  [{ topicId: 'id', partitions: [0], suspendsIds: true }, '{"topicId":"id","partitions":[0],"suspendsIds":true}'],
+  [{ obstacle: 'Ids', isUnsure: true }, '{"obstacle":"Ids","isUnsure":true}'],
 );
 golden(LOST_LETTERS, [{ ...SOURCE[0], count: 3 }, `{${SOURCE[1]},"count":3}`], EMPTY);
 golden(RESIGN, [{ brokerId }, '{"brokerId":2}'], EMPTY);

@@ -1,5 +1,7 @@
 /** A queue with cancelled and replaced jobs, a successor, a priority, and a schedule that has run between ticks. */
+
 import { withClient } from '../../src/cli/connection-options.ts';
+import { JobsById } from '../../src/client/admin/job-ids.ts';
 import { runSchedule } from '../../src/client/admin/schedules.ts';
 import { openQueue, RetryJobError, startWorker } from '../../src/queue/queue.ts';
 import { until } from '../support/until.ts';
@@ -34,13 +36,17 @@ export async function writeCancelledJobs(port: number, part: keyof typeof TOPICS
   );
 }
 
-/** Cancelling by the offset of a job with another id changes nothing, and tells whether that job is cancelled. */
+/** A repeated cancellation with the offset of a job with another id changes nothing, and tells whether that job is cancelled. */
 export function readCancelledJobs(port: number): Promise<unknown[]> {
   return Promise.all(
     Object.values(TOPICS).map(async (topic) => {
       await using queue = await openQueue({ brokers: [`127.0.0.1:${port}`], topic });
       const jobs = await Promise.all([...new Set(IDS)].map((id) => queue.get(id)));
-      const outcomes = await Promise.all(IDS.map((_, offset) => queue.cancel('other', { offset })));
+      const outcomes = await withClient({ bootstrapServer: [{ host: '127.0.0.1', port }], timeout: 30 }, (client) =>
+        Promise.all(
+          IDS.map((_, offset) => new JobsById(client, topic).cancel({ id: 'other', key: null }, offset, true)),
+        ),
+      );
       const [schedule] = await queue.schedules();
       const { scheduled } = await queue.counts(topic);
       const described = jobs.map((job) => (job ? `${job.offset} ${job.state} ${job.priority} ${job.value}` : 'none'));

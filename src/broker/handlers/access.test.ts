@@ -221,7 +221,7 @@ describe('handlers', () => {
     await ask(shareAcknowledgeApi, { ...session, shareSessionEpoch: 1 });
     for (const action of ['forget', 'copy'])
       await ask(jobsApi, { action, groupId: 'shared', topic: 't', partition: 0 });
-    const place = { topic: 't', partition: 0, partitionCount: 1, topicId: broker.partition('t').topicId };
+    const place = { topic: 't', partition: 0, partitionCount: 1, topicId };
     for (const action of ['get', 'cancel'])
       await ask(jobIdsApi, { ...place, action, groupId: 'shared', hash: new Uint8Array(0) });
     await ask(BACKUP.status.api, { command: 'status', topic: null, options: Buffer.from('{}') });

@@ -1,4 +1,5 @@
 /** Finds and cancels the jobs of one topic by their ids. It remembers the leaders, so a call usually needs no lookup. */
+
 import { ErrorCode, isRetriable } from '../../kafka-protocol/error-codes.ts';
 import {
   type CancelOutcome,
@@ -10,14 +11,17 @@ import {
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../kafka-protocol/records.ts';
 import { FLOOR_LEVEL, LEVEL, needsLevel } from '../../std/feature-level.ts';
+import { messageOf } from '../../std/message-of.ts';
+import type { OffsetRange } from '../../std/offset-range.ts';
+import { isConnectionRefused } from '../connection.ts';
 import { OWN_BROKERS, readFeatureLevel } from '../feature-level.ts';
 import { jobIdHash } from '../job-id-hash.ts';
-import type { Endpoint, KafkaClient } from '../kafka-client.ts';
+import { type Endpoint, isFinalError, type KafkaClient, NoResponseError } from '../kafka-client.ts';
 import { partitionForKey } from '../partition-for-key.ts';
-import { expectNone } from '../request-error.ts';
+import { expectNone, RequestError } from '../request-error.ts';
 
-/** After this time, the leader is looked up again. */
-const REMEMBERED_TIMEOUT_MS = 2000;
+/** After this time, the leader is looked up again. It doubles with each attempt. */
+const FIRST_ATTEMPT_MS = 2000;
 
 export interface JobName {
   readonly id: string;
@@ -45,6 +49,13 @@ interface Question {
   readonly action: (typeof JOB_ID_ACTIONS)[number];
   readonly groupId?: string;
   readonly offset?: number;
+  readonly isRepeated?: boolean;
+}
+
+export interface Cancelled {
+  readonly count: number;
+  /** Only the first of them. */
+  readonly ranges: readonly OffsetRange[];
 }
 
 type Response = DecodedJobIdsResponse & { readonly partition: number };
@@ -74,38 +85,57 @@ export class JobsById {
     return offset === -1 ? undefined : offset;
   }
 
-  /** It can be repeated, and cancels no job at another offset. */
-  async cancel(name: JobName, offset: number): Promise<CancelOutcome> {
-    return (await this.#ask(name, { action: 'cancel', offset })).state as CancelOutcome;
+  /** It cancels no job at another offset. Only if it `isRepeated` does it report a cancellation from before the call. */
+  async cancel(name: JobName, offset: number, isRepeated = false): Promise<CancelOutcome> {
+    return (await this.#ask(name, { action: 'cancel', offset, isRepeated })).state as CancelOutcome;
   }
 
-  async #ask(name: JobName, question: Question): Promise<Response> {
+  /** The cancelled jobs of a partition, from an offset on. */
+  async cancelledIn(partition: number, offset: number): Promise<Cancelled> {
+    const { cancelledCount: count, cancelled: ranges } = await this.#ask(partition, {
+      action: 'listCancelled',
+      offset,
+    });
+    return { count, ranges };
+  }
+
+  async #ask(target: JobName | number, question: Question): Promise<Response> {
     const client = this.#client;
     const topic = this.#topic;
     const deadlineMs = client.clock.monotonicMs() + client.timeoutMs;
-    const hash = Buffer.from(jobIdHash(name.id, name.key), 'latin1');
-    for (let firstTopicId: string | undefined; ;) {
-      const remembered = this.#layout;
-      const { topicId, leaders } = remembered ?? (await this.#lookUp());
+    const hash = Buffer.from(typeof target === 'number' ? '' : jobIdHash(target.id, target.key), 'latin1');
+    let { isRepeated = false } = question;
+    let firstTopicId: string | undefined;
+    for (let attempt = 0; ; attempt++) {
+      const { topicId, leaders } = this.#layout ?? (await this.#lookUp());
       firstTopicId ??= topicId;
       // A newer job could have the same id and offset there.
       if (question.action === 'cancel' && topicId !== firstTopicId)
         throw new Error(`Topic ${topic} was deleted and created again`);
-      const partition = partitionForKey(name.key ?? Buffer.from(name.id), leaders.length);
-      const body = { ...question, topic, topicId, partition, partitionCount: leaders.length, hash };
-      const request = { api: jobIdsApi, body, codeOf: ({ errorCode }: DecodedJobIdsResponse) => errorCode };
+      const partition = typeof target === 'number' ? target : partitionOf(target, leaders.length);
       const leader = leaders[partition];
-      const response = await (remembered === undefined
-        ? client.askLeader(topic, partition, request)
-        : leader && client.askOnce(leader, request, REMEMBERED_TIMEOUT_MS).catch(() => undefined));
-      const isOutdated =
-        response?.errorCode === ErrorCode.INVALID_PARTITIONS && client.clock.monotonicMs() < deadlineMs;
-      if (response !== undefined && !isOutdated && !(remembered && isRetriable(response.errorCode))) {
+      const body = { ...question, topic, topicId, partition, partitionCount: leaders.length, hash, isRepeated };
+      const leftMs = Math.max(1, deadlineMs - client.clock.monotonicMs());
+      try {
+        if (leader === undefined) throw new Error(`Partition ${topic}-${partition} has no leader`);
+        const response = await client.askOnce(
+          leader,
+          { api: jobIdsApi, body },
+          Math.min(FIRST_ATTEMPT_MS * 2 ** attempt, leftMs),
+        );
         expectNone(`Job ids of topic ${topic}`, response.errorCode, response.errorMessage);
         return { ...response, partition };
+      } catch (cause) {
+        if (!isTransient(cause)) throw cause;
+        isRepeated ||= leader !== undefined && !isConnectionRefused(cause);
+        this.#layout = undefined;
+        if (client.clock.monotonicMs() >= deadlineMs)
+          throw new NoResponseError(
+            `No leader has responded within ${client.timeoutMs / 1000} s: ${messageOf(cause)}`,
+            { cause },
+          );
+        if (attempt > 0) await client.pause();
       }
-      if (remembered === undefined) await client.pause();
-      this.#layout = undefined;
     }
   }
 
@@ -124,4 +154,13 @@ export class JobsById {
     this.#layout = { topicId, leaders };
     return this.#layout;
   }
+}
+
+function partitionOf({ id, key }: JobName, count: number): number {
+  return partitionForKey(key ?? Buffer.from(id), count);
+}
+
+function isTransient(error: unknown): boolean {
+  if (!(error instanceof RequestError)) return !isFinalError(error);
+  return error.code === ErrorCode.INVALID_PARTITIONS || isRetriable(error.code);
 }

@@ -10,6 +10,9 @@ export const ACKNOWLEDGE_TYPE = { gap: 0, accept: 1, release: 2, reject: 3, rene
 export const ACQUIRE_MODE = { batchOptimized: 0, recordLimit: 1 } as const;
 export const SHARE_SESSION_EPOCH = { open: 0, close: -1 } as const;
 
+/** The position of `normal` among the priorities. */
+export const NORMAL_RANK = 1;
+
 const OWN = { tag: 10_000 } as const;
 
 const session = {
@@ -101,6 +104,8 @@ export const shareFetchApi = defineApi({
         /** Another fetch would get records at once. */
         hasRecords: bool('0+'),
         hasSuspects: bool('0+'),
+        /** The highest priority among those records, from 0 for `high`. */
+        rank: int8('0+', { tag: 0, default: NORMAL_RANK }),
       },
       OWN,
     ),

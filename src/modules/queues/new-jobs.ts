@@ -1,6 +1,8 @@
 /** The records that wait for their first attempt. */
+
 import type { Isolation } from '../../broker/partition/partition-log.ts';
 import type { OffsetRanges, ValuedRange } from '../../broker/partition/shares/offset-ranges.ts';
+import type { Priority } from '../../kafka-protocol/job-kinds.ts';
 import type { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
 import type { BatchSource } from './batch-source.ts';
@@ -28,6 +30,8 @@ export interface RetryQueue extends ReadyQueue {
 export interface NewJobs {
   /** In the order in which a fetch takes from them. */
   readonly queues: readonly ReadyQueue[];
+  /** The highest that a fetch could take. */
+  readonly topPriority: Priority;
   /** This leader has touched no record from here on. */
   readonly nextOffset: number;
   /** The oldest job that waits for its key, or has no delay and waits for a member. */

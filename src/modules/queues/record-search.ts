@@ -1,12 +1,14 @@
 /** Acquires the records of one ShareFetch from the partitions of its session, and waits for them if there are none. */
+
 import { responseLimit } from '../../broker/handlers/fetch/response-limit.ts';
 import type { RequestContext } from '../../broker/network/dispatch.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import { SHARE_GROUPS_PER_PARTITION_MAX } from '../../broker/partition/shares/partition-shares.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { ACQUIRE_MODE, type ShareFetchRequest } from '../../kafka-protocol/messages/share-fetch.ts';
+import { ACQUIRE_MODE, NORMAL_RANK, type ShareFetchRequest } from '../../kafka-protocol/messages/share-fetch.ts';
 import type { Verdict } from '../groups/share/refuse-share-group.ts';
 import type { ShareTarget } from '../groups/share/share-calls.ts';
+import { byPriority, rankOf } from './by-priority.ts';
 import { type Delivery, FetchLimit } from './delivery.ts';
 import type { FetchingMember, SharePartition } from './share-partition.ts';
 import type { ShareServices } from './share-services.ts';
@@ -86,10 +88,12 @@ export class RecordSearch {
   }
 
   /** What the member's next fetch would find. */
-  remaining(): { readonly hasRecords: boolean; readonly hasSuspects: boolean } {
+  remaining(): { readonly hasRecords: boolean; readonly hasSuspects: boolean; readonly rank: number } {
     const shares = this.#shares.filter(({ host }) => host.isCurrent());
+    const ranks = shares.filter((share) => this.#availableIn(share) > 0).map(rankOf);
     return {
-      hasRecords: shares.some((share) => this.#availableIn(share) > 0),
+      hasRecords: ranks.length > 0,
+      rank: ranks.length > 0 ? Math.min(...ranks) : NORMAL_RANK,
       hasSuspects: shares.some((share) => share.hasSuspects && this.#takesRetries(share)),
     };
   }
@@ -156,7 +160,7 @@ export class RecordSearch {
     const isExact = shareAcquireMode === ACQUIRE_MODE.recordLimit;
     const recordsMax = isExact && rivals > 1 ? Math.min(maxRecords, this.#equalPart(rivals)) : maxRecords;
     const limit = new FetchLimit(recordsMax, responseLimit(this.#services, this.#context, maxBytes), isExact);
-    for (const share of this.#shares) {
+    for (const share of byPriority(this.#shares, this.#session.fetches)) {
       if (!limit.isOpen) break;
       const delivery = share.acquire(this.#memberAt(share), limit);
       if (delivery === undefined) continue;

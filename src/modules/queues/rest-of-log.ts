@@ -16,6 +16,7 @@ import type { ShareHost } from './share-host.ts';
 
 export class RestOfLog implements NewJobs {
   readonly queues: readonly [ReadyQueue];
+  readonly topPriority = 'normal';
   nextOffset: number;
   readonly #host: ShareHost;
   /** No job below this offset is delayed. */

@@ -7,11 +7,14 @@ import { WORKER_RULES } from '../options.ts';
 import type { NewJob, NewSchedule } from '../queue.d.cts';
 
 /** A handler may pass its job's headers on, and these would not be true of the new job. */
-const OWN_HEADERS: readonly string[] = Object.values(JOB_HEADER);
+const OWN_HEADERS: readonly string[] = [JOB_HEADER.id, JOB_HEADER.schedule, JOB_HEADER.tick, JOB_HEADER.previousTick];
+const HEADER_FIELDS = [
+  ['priority', ["'high', 'normal' or 'low'", (value: unknown) => PRIORITIES.some((each) => each === value)]],
+  ['attempts', WORKER_RULES.attempts],
+  ['backoffMs', WORKER_RULES.backoffMs],
+] as const;
 const NO_HEADERS: readonly RecordHeader[] = [];
 const TAGS = { Object: '[object Object]', Date: '[object Date]', Uint8Array: '[object Uint8Array]' };
-/** JSON.stringify turns these into an empty object. */
-const EMPTIED = /^\[object (Map|Set|WeakMap|WeakSet|Error|RegExp|Promise|ArrayBuffer)]$/;
 
 export const CONTENT_FIELDS = ['value', 'data', 'headers', 'priority', 'attempts', 'backoffMs'] as const;
 export type JobContent = Pick<NewSchedule, (typeof CONTENT_FIELDS)[number]>;
@@ -26,26 +29,33 @@ export function valueIn({ value, data }: JobContent): Uint8Array | null {
   }
 }
 
-function rejectLoss(name: string, value: unknown): unknown {
-  if (typeof value === 'number' ? Number.isFinite(value) : typeof value !== 'object') return value;
-  const lost = typeof value === 'number' ? `${value}` : EMPTIED.exec(Object.prototype.toString.call(value))?.[1];
+/** `value` is the result of `toJSON`, if the original has that method. */
+function rejectLoss(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  const lost = lossOf(this[name], value);
   if (lost !== undefined) throw new TypeError(`The ${lost}${name && ` in ${name}`} would be lost`);
   return value;
 }
 
-export function headersIn({ headers, priority = 'normal', attempts, backoffMs }: JobContent): readonly RecordHeader[] {
-  const given = headers === undefined ? NO_HEADERS : headersOf(headers);
-  if (priority === 'normal' && attempts === undefined && backoffMs === undefined) return given;
-  if (!PRIORITIES.includes(priority)) throw new TypeError("The field priority must be 'high', 'normal' or 'low'");
-  for (const [name, value] of [['attempts', attempts] as const, ['backoffMs', backoffMs] as const]) {
-    const [expected, accepts] = WORKER_RULES[name];
-    if (value !== undefined && !accepts(value)) throw new TypeError(`The field ${name} must be ${expected}`);
+function lossOf(original: unknown, value: unknown): string | undefined {
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : `${value}`;
+  if (value === null) return isA('Date', original) ? 'invalid Date' : undefined;
+  if (typeof value !== 'object' || Array.isArray(value) || isA('Object', value)) return undefined;
+  // A Map, a Blob and their like keep their content where JSON does not look.
+  const kind = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  return kind === 'Error' || Object.keys(value).length === 0 ? kind : undefined;
+}
+
+/** A field replaces its header, so the headers of a found job can be passed on. */
+export function headersIn(content: JobContent): readonly RecordHeader[] {
+  let headers = content.headers === undefined ? NO_HEADERS : headersOf(content.headers);
+  for (const [name, [expected, accepts]] of HEADER_FIELDS) {
+    const value = content[name];
+    if (value === undefined) continue;
+    if (!accepts(value)) throw new TypeError(`The field ${name} must be ${expected}`);
+    const others = headers.filter(({ key }) => key !== JOB_HEADER[name]);
+    headers = value === 'normal' ? others : [...others, { key: JOB_HEADER[name], value: Buffer.from(`${value}`) }];
   }
-  const own = [...given];
-  if (priority !== 'normal') own.push({ key: JOB_HEADER.priority, value: Buffer.from(priority) });
-  if (attempts !== undefined) own.push({ key: JOB_HEADER.attempts, value: Buffer.from(`${attempts}`) });
-  if (backoffMs !== undefined) own.push({ key: JOB_HEADER.backoffMs, value: Buffer.from(`${backoffMs}`) });
-  return own;
+  return headers;
 }
 
 function headersOf(headers: NonNullable<NewJob['headers']>): RecordHeader[] {

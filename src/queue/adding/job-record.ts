@@ -2,6 +2,7 @@
 
 import { type OutgoingRecord, sizeOf } from '../../client/outgoing-record.ts';
 import { JOB_HEADER } from '../../kafka-protocol/job-headers.ts';
+import { priorityIn } from '../../kafka-protocol/job-kinds.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
 import { RUN_AT_HEADER, runAtHeader, runAtIn, runAtProblem } from '../../kafka-protocol/run-at-header.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
@@ -64,7 +65,9 @@ function recordOf(job: NewJob, time: AddTime): JobRecord {
   const key = copyOf(job.key ?? null, 'field key');
   const claim = jobIdOf(job, key, dueMs && Math.max(0, dueMs));
   if (claim !== undefined) headers = [...headers, { key: JOB_HEADER.id, value: claim.bytes }];
-  const hasPriority = (job.priority ?? 'normal') !== 'normal';
+  const hasPriority = priorityIn(headers) !== 'normal';
+  if (job.replace && job.value === undefined && !('data' in job))
+    throw new TypeError('A replacement needs the whole job, with its data or value. queue.get() has the earlier one');
   const record = { timestamp: time.wallMs, key, value: valueIn(job), headers, runAtMs, claim, hasPriority };
   if (sizeOf(record) > BATCH_BYTES_MAX) throw new TypeError(`A job must have less than ${BATCH_BYTES_MAX} bytes`);
   return record;

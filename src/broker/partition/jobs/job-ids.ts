@@ -75,19 +75,22 @@ export class JobIds {
     }
   }
 
-  /** It does nothing unless the job at `offset` has the id, or the job that has it waits for that one. */
-  cancel(hash: Uint8Array, offset: number): void {
+  /** Returns false unless the job at `offset` is unfinished, and has the id or is waited for by the job that has it. */
+  cancel(hash: Uint8Array, offset: number): boolean {
     const holder = this.#rowOf(hash);
-    if (holder === undefined) return;
+    if (holder === undefined) return false;
     if (holder.offset !== offset) {
-      if (this.#progress.predecessorsOf(holder.offset).includes(offset)) this.#cancel(started(offset));
-      return;
+      const isAwaited = this.#progress.predecessorsOf(holder.offset).includes(offset);
+      if (!isAwaited || this.#stageOf(started(offset)) === 'ended') return false;
+      this.#cancel(started(offset));
+      return true;
     }
-    if (this.#stageOf(holder) === 'ended') return;
+    if (this.#stageOf(holder) === 'ended') return false;
     // The next job with this id must wait for one that is still running.
     const running = this.#cancel(holder);
     if (running === undefined) this.#table.remove(this.#table.find(hash));
     else this.#table.set(hash, running);
+    return true;
   }
 
   hasTaken(nowMs: number): boolean {
@@ -116,7 +119,9 @@ export class JobIds {
     return nowMs < untilMs || !this.#progress.isFinished(offset, runAtMs);
   }
 
+  /** A job does not get its id back when it is retried, whether or not its row is still there. */
   #stageOf({ offset, runAtMs }: IdRow): JobStage {
+    if (this.#progress.hasMark(offset)) return 'ended';
     const stage = this.#progress.stageOf(offset, runAtMs);
     return stage === 'pending' && this.#cancelled.offsets.at(offset) ? 'ended' : stage;
   }

@@ -32,6 +32,13 @@ export class JobProgress {
     return isDead || this.isFinished(offset, runAtMs) ? 'ended' : 'pending';
   }
 
+  /** Whether the job has died, and its letter is marked. */
+  hasMark(offset: number): boolean {
+    return this.#groups()
+      .values()
+      .some(({ marks }) => marks.at(offset) !== undefined);
+  }
+
   /** Whether there are groups, and all of them have left these cancelled jobs behind. */
   haveAllPassed(range: OffsetRange): boolean {
     const hasPassed = ({ nextOffset, unfinished, cancelledInBlocks }: ShareState): boolean =>

@@ -12,7 +12,10 @@ test('the notes never omit a kind that a batch has, stay few, and survive a chec
   const property = fc.property(batches, (all) => {
     const notes = new KindNotes();
     let to = 0;
-    const stored = all.map(([count, kinds]) => ({ from: to, to: (to += count), kinds }));
+    const stored = all.map(([count, kinds]) => {
+      to += count;
+      return { from: to - count, to, kinds };
+    });
     for (const { kinds, ...range } of stored) if (kinds !== undefined) notes.add({ ...range, kinds });
     const read = decode(encode(notes));
     const omits = stored.filter(({ from, to, kinds = KIND.unknown }) => {

@@ -59,8 +59,7 @@ export class PartitionJobs {
         this.ids.removeFree(change, change.nowMs);
         return ErrorCode.NONE;
       case 'cancel':
-        this.ids.cancel(change.hash, change.offset);
-        return ErrorCode.NONE;
+        return this.ids.cancel(change.hash, change.offset) ? ErrorCode.NONE : ErrorCode.RESOURCE_NOT_FOUND;
       case 'forgetCancelled':
         for (const range of this.passedCancelled(change)) this.cancelled.forget(range);
         return ErrorCode.NONE;

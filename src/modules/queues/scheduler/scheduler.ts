@@ -4,6 +4,7 @@ import type { DelayBlock, Rescheduling } from '../../../broker/partition/shares/
 import { OffsetRanges, sizeOf, type ValuedRange } from '../../../broker/partition/shares/offset-ranges.ts';
 import { type LastAttempt, mayRunAgain, type ShareState } from '../../../broker/partition/shares/share-state.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import type { Priority } from '../../../kafka-protocol/job-kinds.ts';
 import { runAtMax } from '../../../kafka-protocol/run-at-header.ts';
 import { assert, unreachable, violated } from '../../../std/assert.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
@@ -64,6 +65,7 @@ export class Scheduler implements NewJobs {
     this.#sources = {
       block: this.#createSource('block'),
       log: this.#createSource('log'),
+      tick: this.#createSource('tick'),
       immediate: this.#createSource('immediate'),
     };
     this.#queues = new Map(this.#core.ready.lanes.all.map((lane) => [lane, this.#createQueue(lane)]));
@@ -76,6 +78,10 @@ export class Scheduler implements NewJobs {
       const queue = this.#queues.get(lane)!;
       return Number.isFinite(countMax) ? { ...queue, countMax } : queue;
     });
+  }
+
+  get topPriority(): Priority {
+    return this.#core.ready.lanes.topPriority ?? 'normal';
   }
 
   get nextOffset(): number {

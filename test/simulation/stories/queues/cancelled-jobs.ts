@@ -1,7 +1,7 @@
 /** Cancelled jobs and successors through failovers, late requests, moves, a restore and new partitions. */
 import { movePartitions } from '../../../../src/client/admin/move-partitions.ts';
 import { setPartitionCount } from '../../../../src/client/topics.ts';
-import type { OpenQueue } from '../../../../src/queue/queue.d.cts';
+import type { CancelJobError, OpenQueue } from '../../../../src/queue/queue.d.cts';
 import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
 import { QUEUE_GROUP } from '../../cluster/queues/queue-plan.ts';
 import { WorkerProcess } from '../../cluster/queues/worker-process.ts';
@@ -132,8 +132,24 @@ async function repeatedCancel(seed: number): Promise<void> {
   await cluster.step(other.add({ id: 'a', value: 'new' }));
   expectSame('The outcomes', await cluster.step(Promise.all([outcome, queue.cancel('a', { offset })])), [
     'running',
-    'running',
+    'not-found',
   ]);
+  await stage.work([1], 'accept');
+}
+
+/** The outage outlasts the call, and another process adds a new job before it is repeated. */
+async function cancelRetriedAfterOutage(seed: number): Promise<void> {
+  const { cluster, stage, queue: other } = await form(seed);
+  const process = new WorkerProcess(cluster.client.options);
+  const queue = await openJobs(cluster, process);
+  await cluster.step(queue.add({ id: 'a', value: 'old' }));
+  const failed = queue.cancel('a').catch((error: CancelJobError) => error);
+  const isCancelled = (): boolean => cluster.machinesOf(JOBS).some(({ jobs }) => jobs.cancelled.offsets.size > 0);
+  await cluster.until(isCancelled, STEP_MS, 'The job is not cancelled');
+  await cluster.settle(process.stall(40_000), 2 * STEP_MS, 'The outage does not end');
+  await cluster.step(other.add({ id: 'a', value: 'new' }));
+  const error = await cluster.step(failed);
+  expectSame('The outcome', typeof error === 'string' ? error : await cluster.step(error.retry()), 'cancelled');
   await stage.work([1], 'accept');
 }
 
@@ -224,6 +240,7 @@ export const CANCEL_STORIES = {
   cancelledInBackoff,
   cancelledMoveAndRestart,
   cancelRacesWithFetch,
+  cancelRetriedAfterOutage,
   growthKeepsIds,
   repeatedCancel,
   successorThroughFailover,

@@ -37,9 +37,10 @@ export async function urgentJobsPassBacklog(seed: number): Promise<void> {
 export async function ticksPassBacklog(seed: number): Promise<void> {
   const stage = await formBacklog(seed, false);
   const { cluster } = stage;
+  await stage.addJobs({ runAtMs: stage.nowMs }, { runAtMs: stage.nowMs });
   await cluster.step((await openJobs(cluster)).setSchedule({ id: 'tick', everyMs: 5_000 }));
   await cluster.time.runFor(6_000);
-  await stage.work([BACKLOG], 'accept');
+  for (const offset of [BACKLOG, BACKLOG + 2, 0]) await stage.work([offset], 'accept');
 }
 
 export async function lowJobsKeepTheirShare(seed: number): Promise<void> {

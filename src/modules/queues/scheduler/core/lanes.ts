@@ -3,16 +3,14 @@
  * ones a share. Within a priority, the origins take turns.
  */
 import { OffsetRanges, type OffsetsView, sizeOf } from '../../../../broker/partition/shares/offset-ranges.ts';
-import { PRIORITIES, type Priority } from '../../../../kafka-protocol/job-kinds.ts';
+import { PASSES_PER_TURN, PRIORITIES, type Priority } from '../../../../kafka-protocol/job-kinds.ts';
 import { assert } from '../../../../std/assert.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
 
-/** How a job has become ready: out of a block, straight from the log at its time, or at once because it has no time. */
-export const ORIGINS = ['block', 'log', 'immediate'] as const;
+/** How a job has become ready: out of a block, straight from the log at its time, by a schedule, or at once. */
+export const ORIGINS = ['block', 'log', 'tick', 'immediate'] as const;
 export type Origin = (typeof ORIGINS)[number];
 
-/** A priority is owed one job whenever this many jobs of higher ones have passed it. */
-export const PASSES_PER_TURN = 15;
 /** A priority whose records could not be read for a while must not take over afterwards. */
 const OWED_MAX = 256;
 
@@ -67,6 +65,11 @@ export class Lanes {
 
   of(priority: Priority, origin: Origin): Lane {
     return this.#all[PRIORITIES.indexOf(priority) * ORIGINS.length + ORIGINS.indexOf(origin)]!;
+  }
+
+  /** Undefined if no job is ready. */
+  get topPriority(): Priority | undefined {
+    return this.#all.find(hasJobs)?.priority;
   }
 
   has(priority: Priority): boolean {

@@ -4,11 +4,11 @@ import { KindNotes } from '../../../../broker/partition/jobs/kind-notes.ts';
 import { OffsetRanges, spanOf } from '../../../../broker/partition/shares/offset-ranges.ts';
 import { NO_DETAILS } from '../../../../broker/partition/shares/settlement.ts';
 import { ShareState } from '../../../../broker/partition/shares/share-state.ts';
-import { KIND, PRIORITIES, type Priority } from '../../../../kafka-protocol/job-kinds.ts';
+import { KIND, PASSES_PER_TURN, PRIORITIES, type Priority } from '../../../../kafka-protocol/job-kinds.ts';
 import { assert, InvariantError } from '../../../../std/assert.ts';
 import type { OffsetRange } from '../../../../std/offset-range.ts';
 import { SeededRandom } from '../../../../std/seeded-random.ts';
-import { type Lane, PASSES_PER_TURN } from './lanes.ts';
+import type { Lane } from './lanes.ts';
 import { NEARLY_DUE_MAX, RUNS_MAX, SchedulerCore } from './scheduler-core.ts';
 import type { Job, SchedulerEffect, SchedulerEvent } from './types.ts';
 

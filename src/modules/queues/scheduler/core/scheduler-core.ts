@@ -49,7 +49,7 @@ const REREADING_BYTES = 4 * 2 ** 20;
 const JOBS_IN_A_READ = { min: 64, max: 4096 };
 const JOBS_IN_A_PROMOTION_MAX = 1000;
 
-type DelayedOrigin = Exclude<Origin, 'immediate'>;
+type DelayedOrigin = Extract<Origin, 'block' | 'log'>;
 type NearlyDueJob = Job & DelayedJob & { readonly origin: DelayedOrigin };
 /** New records that have been read or passed, at `readMs`, and are neither deferred nor admitted yet. */
 type Arrival = NewRecords & { readonly readMs: number; readonly stretch?: PlainStretch };
@@ -191,7 +191,7 @@ export class SchedulerCore {
     const { lookahead } = this.#situation;
     const { lanes, blocked } = this.#ready;
     if (this.#nearlyDue.length >= NEARLY_DUE_MAX * lookahead || this.#roomForBlocked <= 0) return false;
-    const size = lanes.sizeOf('log') + lanes.sizeOf('immediate');
+    const size = lanes.sizeOf('log') + lanes.sizeOf('tick') + lanes.sizeOf('immediate');
     return size === 0 || size + blocked.size < lookahead;
   }
 
@@ -289,7 +289,9 @@ export class SchedulerCore {
       this.#phase = 'running';
     const { lanes } = this.#ready;
     this.#dueSinceMs =
-      lanes.sizeOf('block') + lanes.sizeOf('log') === 0 ? undefined : (this.#dueSinceMs ?? monotonicMs);
+      lanes.sizeOf('block') + lanes.sizeOf('log') + lanes.sizeOf('tick') === 0
+        ? undefined
+        : (this.#dueSinceMs ?? monotonicMs);
     this.#setTimer();
   }
 
@@ -554,7 +556,7 @@ export class SchedulerCore {
   #makeReady(jobs: readonly Job[], origin: Origin): void {
     if (jobs.length === 0) return;
     const { cancelled } = this.#situation;
-    const laneOf = ({ priority, isTick }: Job): Lane => this.#ready.lanes.of(priority, isTick ? 'log' : origin);
+    const laneOf = ({ priority, isTick }: Job): Lane => this.#ready.lanes.of(priority, isTick ? 'tick' : origin);
     const skipped: Job[] = [];
     const keyless: Job[] = [];
     for (const job of jobs) {

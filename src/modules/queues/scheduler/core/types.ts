@@ -12,7 +12,7 @@ export interface Job {
   /** Undefined unless the job has a key and the group is ordered. */
   readonly key: string | undefined;
   readonly priority: Priority;
-  /** A schedule has added it, so it takes turns with the backlog like a job that has become due. */
+  /** A schedule has added it, so it takes turns with all other jobs. */
   readonly isTick: boolean;
 }
 
