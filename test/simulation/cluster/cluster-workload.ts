@@ -308,14 +308,15 @@ export class ClusterWorkload {
     if (this.#isAdministering || this.#isStopping) return false;
     this.#administer(async (client) => {
       const count = topic.keys.length + 1;
-      for (;;) {
+      for (let isForced = false; ; ) {
         const answer = await client.ask(
           createPartitionsApi,
-          1,
+          isForced ? 2 : 1,
           {
             topics: [{ name: topic.name, count, assignments: null }],
             timeoutMs: ADMIN_TIMEOUT_MS,
             validateOnly: false,
+            isForced,
           },
           2 * ADMIN_TIMEOUT_MS,
         );
@@ -324,6 +325,8 @@ export class ClusterWorkload {
         // A retry gets INVALID_PARTITIONS if the first response was lost.
         if (code === ErrorCode.NONE || code === ErrorCode.INVALID_PARTITIONS) break;
         if (this.#isHopeless(code)) return;
+        // An ordered group has unfinished jobs.
+        isForced ||= code === ErrorCode.POLICY_VIOLATION;
         client.switchBroker();
         await client.rest(RETRY_MS);
       }
