@@ -116,7 +116,7 @@ function examplesOf({ commands }: Command, path: string): string[] {
 const QUEUES_HINT = [
   'A queue is a topic, and its workers are a share group:',
   '  flotilla groups list      shows the groups and their backlogs',
-  '  flotilla jobs --help      shows how to see, retry and discard single jobs',
+  '  flotilla jobs --help      shows how to see, cancel, move, retry and discard single jobs',
 ].join('\n');
 
 /** Accepts connection options before the command, as in `flotilla -b HOST topics list`, by moving them after it. */

@@ -206,7 +206,8 @@ export class Producer {
       const batches: PartitionBatch[] = [];
       const response = Promise.resolve().then(() => {
         this.#requests.delete(key);
-        return client.askOnce(leader, produceRequest({ name: topic, topicId }, batches, timeoutMs), timeoutMs);
+        const target = { name: topic, topicId, partitionCount: this.#writers.length };
+        return client.askOnce(leader, produceRequest(target, batches, timeoutMs), timeoutMs);
       });
       return { batches, response };
     });

@@ -35,7 +35,7 @@ test('an operator sees schedules and their ticks, and deletes them', async () =>
   expect((await ticks())[0]).toBe(1);
 
   const listed = await flotilla('schedules', 'list', 'reports');
-  expect(listed).toMatch(/0 30 2 1 1 \* 2200 \(Europe\/Berlin\) +2(199-12-31|200-01-01) \d\d:\d\d:00 +-\n/);
+  expect(listed).toMatch(/0 30 2 1 1 \* 2200 \(Europe\/Berlin\) +normal +2(199-12-31|200-01-01) \d\d:\d\d:00 +- +-\n/);
   expect(listed).toMatch(/often +every 1 s .* offset 0, not started/);
   expect(listed).not.toContain('\u001b');
   await expect(flotilla('schedules', 'delete', 'reports', 'often', 'oftn', '--yes')).rejects.toThrow(
@@ -44,6 +44,22 @@ test('an operator sees schedules and their ticks, and deletes them', async () =>
   await flotilla('schedules', 'delete', 'reports', 'often', '--yes');
   expect(await flotillaJson(cluster, 'schedules', 'list', 'reports')).toMatchObject([
     { everyMs: null, lastOffset: null },
+  ]);
+});
+
+test('an operator runs a schedule between its ticks, but adds no second job while the first waits', async () => {
+  const queue = await open('exports');
+  const { nextAt } = await queue.setSchedule({ id: 'yearly', cron: '@yearly', priority: 'high' });
+  expect(await flotilla('schedules', 'run', 'exports', 'yearly')).toBe('Added job exports-0@0.\n');
+  expect(await flotilla('schedules', 'run', 'exports', 'yearly')).toMatch(/^No job was added.*exports-0@0/);
+  expect(await flotillaJson(cluster, 'schedules', 'run', 'exports', 'yearly')).toMatchObject({
+    offset: 0,
+    isAdded: false,
+  });
+  await expect(flotilla('schedules', 'run', 'exports', 'daily')).rejects.toThrow('flotilla schedules list exports');
+  expect(await flotilla('schedules', 'list', 'exports')).toMatch(/high( +[\d-]+ [\d:]+){2} +offset 0/);
+  expect(await flotillaJson(cluster, 'schedules', 'list', 'exports')).toMatchObject([
+    { priority: 'high', nextMs: nextAt!.getTime(), lastTickMs: expect.closeTo(Date.now(), -5) },
   ]);
 });
 

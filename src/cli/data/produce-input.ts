@@ -13,6 +13,7 @@ import { sizeText } from '../../std/size-text.ts';
 import { hint, printError } from '../terminal.ts';
 import { checkRunAt } from './check-run-at.ts';
 import { checkTimestamps } from './check-timestamps.ts';
+import { expectPriorities } from './expect-priorities.ts';
 import { failWith } from './fail-with.ts';
 import { ENCODING_ADVICE, type InputFormat, type InputRecord, inputRecords } from './input/input-records.ts';
 import { mapLines } from './input/map-lines.ts';
@@ -37,7 +38,7 @@ interface Job {
 }
 
 export async function produceInput(client: KafkaClient, options: Production): Promise<ProduceTally> {
-  const { topic, file, partition, delay, runAt } = options;
+  const { topic, file, partition, delay, runAt, priority = 'normal' } = options;
   const tally = new ProduceTally();
   const outcome = (): string => tally.describeFailure({ isWhole: options.input === 'whole' });
   // Exits at once: Ctrl-C also ends the program that feeds a pipe, and its last line may be cut off.
@@ -57,6 +58,7 @@ export async function produceInput(client: KafkaClient, options: Production): Pr
     const job = { client, producer: await Producer.open(client, topic, compression), input, options, encode };
     const delayMs = runAt === undefined ? delay : runAt - client.clock.wallMs();
     if (delayMs !== undefined) await expectDelays(client, topic, delayMs);
+    if (priority !== 'normal') await expectPriorities(client);
     if (input.bytes !== undefined) await check(job);
     await write(job, tally);
     return tally;

@@ -1,5 +1,6 @@
 /** The options of `flotilla produce`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { PRIORITIES } from '../../kafka-protocol/job-kinds.ts';
 import type { RecordHeader } from '../../kafka-protocol/record-cursor.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
 import { commaList, duration, jobTime, keyAndValue, separatorText, someText, wholeNumber } from '../option-values.ts';
@@ -55,6 +56,9 @@ export function addProduceCommand(program: Command): void {
         .conflicts('runAt'),
     )
     .option('--run-at <TIME>', 'share groups get the records only from this time on (2030-01-31T12:00:00Z)', jobTime)
+    .addOption(
+      new Option('--priority <PRIORITY>', 'share groups get records of a higher priority first').choices(PRIORITIES),
+    )
     .addOption(
       new Option(
         '--timestamps <CHOICE>',

@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
-import { listSchedules, removeSchedule, type StoredSchedule } from '../../client/admin/schedules.ts';
+import { removeSchedule } from '../../client/admin/schedules.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
+import { describeRun, runScheduleNow } from '../../client/operations/run-schedule-now.ts';
+import { repetitionOf, type ScheduleRow, scheduleRows } from '../../client/operations/schedule-rows.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { type DeletionOptions, YES_OPTION } from '../confirm-deletion.ts';
@@ -9,37 +11,29 @@ import { type Column, print, show } from '../terminal.ts';
 import { deleteEach } from './delete-each.ts';
 import { timeText } from './jobs/job-table.ts';
 
-interface ScheduleRow {
-  readonly id: string;
-  readonly everyMs: number | null;
-  readonly cron: string | null;
-  readonly timeZone: string | null;
-  readonly nextMs: number | null;
-  /** In partition 0. */
-  readonly lastOffset: number | null;
-  readonly isWaiting: boolean;
-}
-
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-  ['s', 1000],
-  ['ms', 1],
-] as const;
-
 export function addScheduleCommands(program: Command): void {
-  const schedules = program.command('schedules').description('list and delete repeating jobs');
+  const schedules = program.command('schedules').description('list, run and delete repeating jobs');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(schedules.command(name).description(description)).argument('<TOPIC>');
 
-  command('list', "list a topic's schedules, and their next ticks")
+  command('list', "list a topic's schedules, and their next and last ticks")
     .option('--json', 'print JSON', false)
     .action((topic: string, options: ConnectionOptions & { json: boolean }) =>
       withClient(options, async (client) => {
         const rows = await schedulesOf(client, topic);
         if (rows.length > 0 || options.json) show(options, rows, COLUMNS);
         else print(`Topic ${topic} has no schedules`);
+      }),
+    );
+  command('run', "add a schedule's job now; its next tick stays")
+    .argument('<ID>')
+    .option('--json', 'print JSON', false)
+    .action((topic: string, id: string, options: ConnectionOptions & { json: boolean }) =>
+      withClient(options, async (client) => {
+        await partitionsOf(client, topic);
+        const run = await runScheduleNow(client, topic, id);
+        if (run === undefined) throw noSuchSchedule(topic, id);
+        print(options.json ? JSON.stringify({ id, ...run }) : `${describeRun(run)}.`);
       }),
     );
   command('delete', 'delete schedules; the jobs that they have added stay')
@@ -53,7 +47,7 @@ export function addScheduleCommands(program: Command): void {
 async function schedulesOf(client: KafkaClient, topic: string): Promise<ScheduleRow[]> {
   // This names a missing topic as the other commands do.
   await partitionsOf(client, topic);
-  return (await listSchedules(client, topic)).map(rowOf);
+  return scheduleRows(client, topic);
 }
 
 async function deleteSchedules(
@@ -66,8 +60,7 @@ async function deleteSchedules(
   await deleteEach(ids, options, {
     contents: 'all future ticks',
     async check(id) {
-      const list = flotillaCommand('schedules', 'list', { operand: topic });
-      if (!known.has(id)) throw new Error(`Topic ${topic} has no schedule ${id}. To see its schedules, run ${list}`);
+      if (!known.has(id)) throw noSuchSchedule(topic, id);
     },
     async delete(id) {
       await removeSchedule(client, topic, id);
@@ -75,28 +68,17 @@ async function deleteSchedules(
   });
 }
 
-function rowOf({ id, everyMs, cron, timeZone, nextMs, lastOffset, isWaiting }: StoredSchedule): ScheduleRow {
-  return {
-    id,
-    everyMs: everyMs || null,
-    cron: cron || null,
-    timeZone: timeZone || null,
-    nextMs: nextMs === -1 ? null : nextMs,
-    lastOffset: lastOffset === -1 ? null : lastOffset,
-    isWaiting,
-  };
-}
-
-function repetitionOf({ everyMs, cron, timeZone }: ScheduleRow): string {
-  if (everyMs === null) return `${cron} (${timeZone})`;
-  const [unit, unitMs] = UNITS.find(([, each]) => everyMs % each === 0)!;
-  return `every ${everyMs / unitMs} ${unit}`;
+function noSuchSchedule(topic: string, id: string): Error {
+  const list = flotillaCommand('schedules', 'list', { operand: topic });
+  return new Error(`Topic ${topic} has no schedule ${id}. To see its schedules, run ${list}`);
 }
 
 const COLUMNS: readonly Column<ScheduleRow>[] = [
   { title: 'ID', text: ({ id }) => id },
   { title: 'REPEATS', text: repetitionOf },
+  { title: 'PRIORITY', text: ({ priority }) => priority },
   { title: 'NEXT TICK', text: ({ nextMs }) => (nextMs === null ? 'never' : timeText(nextMs)) },
+  { title: 'LAST TICK', text: ({ lastTickMs }) => timeText(lastTickMs) },
   {
     title: 'LAST JOB',
     text: ({ lastOffset, isWaiting }) =>

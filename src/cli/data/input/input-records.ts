@@ -1,9 +1,10 @@
 /** Parses the input of `flotilla produce` into batches of records, as it arrives. */
 
 import { isUtf8 } from 'node:buffer';
+import { changeHeaders } from '../../../client/operations/jobs/change-headers.ts';
 import type { OutgoingRecord } from '../../../client/outgoing-record.ts';
+import type { Priority } from '../../../kafka-protocol/job-kinds.ts';
 import type { RecordHeader } from '../../../kafka-protocol/record-cursor.ts';
-import { RUN_AT_HEADER } from '../../../kafka-protocol/run-at-header.ts';
 import { recordFromJson } from '../record-json.ts';
 import { asUtf8 } from './as-utf8.ts';
 import { type ColumnChoice, CsvColumns } from './csv-columns.ts';
@@ -25,6 +26,7 @@ export interface InputFormat extends ColumnChoice {
   /** The milliseconds from the reading of each record until it is due. */
   readonly delay?: number;
   readonly runAt?: number;
+  readonly priority?: Priority;
   /** Whether records keep the timestamps of the input. By default they do, unless retention would delete them. */
   readonly timestamps?: 'keep' | 'now';
 }
@@ -46,13 +48,13 @@ export function inputRecords(
   format: InputFormat,
   context: InputContext,
 ): AsyncGenerator<InputRecord[]> {
-  const { input, keySeparator, header = [], partition, delay, runAt } = format;
+  const { input, keySeparator, header = [], partition, delay, runAt, priority } = format;
   const complete = (line: number, record: Partial<OutgoingRecord>): InputRecord => {
     const { key, value } = record;
     const timestamp = (format.timestamps === 'now' ? undefined : record.timestamp) ?? context.nowMs();
     const given = record.headers?.concat(header) ?? header;
-    const runAtMs = delay === undefined ? runAt : context.nowMs() + delay;
-    const headers = runAtMs === undefined ? given : withRunAt(given, runAtMs);
+    const due = delay === undefined ? runAt : context.nowMs() + delay;
+    const headers = changeHeaders(given, { due, priority });
     return { line, timestamp, key: format.key ?? key, value, headers, partition };
   };
   const lines = linesOf(chunks, format, context);
@@ -71,13 +73,6 @@ export function inputRecords(
     if (!keepsBlank && isBlank(bytes)) return void context.onBlank();
     return complete(line, input === 'json' ? recordFromJson(bytes, context.nowMs()) : split(bytes, separator));
   });
-}
-
-function withRunAt(headers: readonly RecordHeader[], runAtMs: number): RecordHeader[] {
-  return [
-    ...headers.filter(({ key }) => key !== RUN_AT_HEADER),
-    { key: RUN_AT_HEADER, value: Buffer.from(`${runAtMs}`) },
-  ];
 }
 
 function linesOf(

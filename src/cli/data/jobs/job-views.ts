@@ -1,20 +1,18 @@
 /** The output of `flotilla jobs list` and `jobs show`. */
-import { recordToJson } from '../../../client/consumer/record-to-json.ts';
 import type { KafkaClient } from '../../../client/kafka-client.ts';
-import { readWhole } from '../../../client/operations/dead-letters/read-letters.ts';
 import { openJobGroup } from '../../../client/operations/jobs/ask-jobs.ts';
 import { type DescribedJob, describeJob } from '../../../client/operations/jobs/describe-job.ts';
 import { type JobState, type Place, placeName, type StateWithList } from '../../../client/operations/jobs/job.ts';
 import { hasFilter } from '../../../client/operations/jobs/job-filter.ts';
 import { listJobs } from '../../../client/operations/jobs/list-jobs.ts';
-import { unlessRejected } from '../../../client/request-error.ts';
-import type { LogRecord } from '../../../kafka-protocol/records.ts';
+import { readJobRecord } from '../../../client/operations/jobs/read-job-record.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import { counted } from '../../../std/counted.ts';
 import type { ConnectionOptions } from '../../connection-options.ts';
-import { print, printable, printProblem, progress, style } from '../../terminal.ts';
+import { print, printable, printProblem, progress } from '../../terminal.ts';
 import { readable } from '../record-line.ts';
 import { type FilterOptions, filterOf } from './filter-options.ts';
+import { type Facts, jsonWithRecord, printJob } from './job-facts.ts';
 import { type JobName, placeOf } from './job-names.ts';
 import { jobJson, jobTable, timeText } from './job-table.ts';
 
@@ -50,15 +48,9 @@ export async function showJob(client: KafkaClient, group: string, name: JobName,
   const jobGroup = await openJobGroup(client, group);
   progress('Searching for the job');
   const job = await describeJob(client, jobGroup, placeOf(name, jobGroup), NEVER);
-  const stored = await readRecord(client, job);
-  if (json) {
-    const members = JSON.stringify({ group, ...jobJson(job) }).slice(1, -1);
-    return print(`{${members},"record":${stored ? recordToJson(stored.place, stored.record) : null}}`);
-  }
-  const lines = [...factsOf(job), ...(stored ? contentOf(stored.record) : [])];
-  const width = Math.max(0, ...lines.map(([label]) => label.length));
-  print(`${style('bold', placeName(job))}  ${job.state} in group ${printable(group)}\n`);
-  for (const [label, text] of lines) print(`${style('dim', label.padEnd(width))}  ${text}`);
+  const stored = job.content === null ? undefined : await readJobRecord(client, job, job.letter);
+  if (json) return print(jsonWithRecord({ group, ...jobJson(job) }, stored));
+  printJob(job, `${job.state} in group ${printable(group)}`, factsOf(job), stored?.record);
   if (job.mayBeDead) print('\nIt may be dead. To tell, you need permission to read the dead letters.');
   if (job.letter !== null)
     print(
@@ -66,23 +58,9 @@ export async function showJob(client: KafkaClient, group: string, name: JobName,
     );
 }
 
-/** The job's own record, or else the copy in its dead letter. */
-async function readRecord(client: KafkaClient, job: DescribedJob) {
-  const read = async (place: Place): Promise<LogRecord | undefined> => {
-    for await (const { records } of readWhole(client, { ...place, from: place.offset, to: place.offset + 1 }))
-      if (records[0] !== undefined) return records[0];
-    return undefined;
-  };
-  for (const place of job.content === null ? [] : [job, job.letter ?? []].flat()) {
-    const record = await read(place).catch(unlessRejected);
-    if (record !== undefined) return { place, record };
-  }
-  return undefined;
-}
-
-function factsOf(job: DescribedJob): [label: string, text: string][] {
+function factsOf(job: DescribedJob): Facts {
   const { state, attempts, round, memberId, sinceMs, nextMs, reason, letter, content } = job;
-  const facts = {
+  return {
     Id: content?.id && readable(content.id),
     Attempts: attempts === null ? null : `${attempts}`,
     'Died before': round === 0 ? null : counted(round, 'time'),
@@ -92,13 +70,4 @@ function factsOf(job: DescribedJob): [label: string, text: string][] {
     Reason: reason && printable(reason),
     'Dead letter': letter && placeName(letter),
   };
-  return Object.entries(facts).flatMap(([label, text]) => (text ? [[label, text]] : []));
-}
-
-function contentOf({ key, value, headers }: LogRecord): [label: string, text: string][] {
-  return [
-    ['Key', readable(key)],
-    ...headers.map((each): [string, string] => ['Header', `${printable(each.key)}=${readable(each.value)}`]),
-    ['Value', readable(value)],
-  ];
 }

@@ -5,6 +5,7 @@ import { addConnectionOptions, withClient } from '../../connection-options.ts';
 import { wholeNumber } from '../../option-values.ts';
 import { addDueOptions, addFilterOptions, filterOf } from './filter-options.ts';
 import type { HandleOptions } from './handle-jobs.ts';
+import { addIdCommands } from './id-commands.ts';
 import type { JobName } from './job-names.ts';
 import type { ListOptions, ShowOptions } from './job-views.ts';
 
@@ -15,7 +16,7 @@ const JOB_HELP = 'TOPIC-PARTITION@OFFSET, or only the offset if the group reads 
 export function addJobCommands(program: Command): void {
   const jobs = program
     .command('jobs')
-    .description('see the single jobs of a work queue, and retry or discard dead ones');
+    .description('see, cancel and move the single jobs of a work queue, and retry or discard dead ones');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(jobs.command(name).description(description)).argument('<GROUP>');
 
@@ -28,7 +29,7 @@ export function addJobCommands(program: Command): void {
     .action((group: string, options: ListOptions) =>
       withClient(options, async (client) => (await import('./job-views.ts')).showJobs(client, group, options)),
     );
-  command('show', "show a job's state, attempts, reason, next time and record")
+  command('show', "show a job's state, attempts, reason, next time, priority and record")
     .argument('<JOB>', JOB_HELP, jobName)
     .option('--json', 'print JSON', false)
     .action((group: string, name: JobName, options: ShowOptions) =>
@@ -56,6 +57,7 @@ export function addJobCommands(program: Command): void {
         await withClient(options, (client) => handleJobs(client, { verb, group, names }, options));
       });
   }
+  addIdCommands(jobs);
 }
 
 function jobName(text: string): JobName {
