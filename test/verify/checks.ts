@@ -277,6 +277,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
       'records',
       'queues',
       'jobs',
+      'job-ids',
       'group-limits',
       'cluster',
       'lake',

@@ -32,6 +32,7 @@ export const NAME = v.pipe(v.string(), v.nonEmpty('A name is required'), v.maxBy
 const WHOLE = 'Enter a whole number, 0 or more';
 export const OFFSET = v.pipe(v.number(WHOLE), v.safeInteger(WHOLE), v.minValue(0, WHOLE));
 export const INDEX = v.pipe(OFFSET, v.maxValue(2 ** 31 - 1, 'Enter at most 2,147,483,647'));
+export const PLACE = v.object({ topic: NAME, partition: INDEX, offset: OFFSET });
 const SINCE_1970 = 'Enter a time from 1970 on';
 export const TIME = v.pipe(v.number(SINCE_1970), v.safeInteger(SINCE_1970), v.minValue(0, SINCE_1970));
 export const TEXT = v.pipe(v.string(), v.maxLength(1000, 'Enter at most 1,000 characters'));

@@ -5,8 +5,10 @@ import { BROKER_ACTIONS } from './broker-actions.ts';
 import { EMPTY_ACTIONS } from './empty-actions.ts';
 import { GROUP_ACTIONS } from './group-actions.ts';
 import { JOB_ACTIONS } from './job-actions.ts';
+import { JOB_ID_ACTIONS } from './job-id-actions.ts';
 import { LAKE_ACTIONS } from './lake-actions.ts';
 import { RECORD_ACTIONS } from './record-actions.ts';
+import { SCHEDULE_ACTIONS } from './schedule-actions.ts';
 import { SETTING_ACTIONS } from './setting-actions.ts';
 import { TOPIC_ACTIONS } from './topic-actions.ts';
 import { TRANSACTION_ACTIONS } from './transaction-actions.ts';
@@ -23,8 +25,10 @@ export const ACTIONS = {
   ...EMPTY_ACTIONS,
   ...GROUP_ACTIONS,
   ...JOB_ACTIONS,
+  ...JOB_ID_ACTIONS,
   ...LAKE_ACTIONS,
   ...RECORD_ACTIONS,
+  ...SCHEDULE_ACTIONS,
   ...SETTING_ACTIONS,
   ...TOPIC_ACTIONS,
   ...TRANSACTION_ACTIONS,

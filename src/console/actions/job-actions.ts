@@ -2,15 +2,16 @@ import * as v from 'valibot';
 import { handleDeadJobs, PartlyHandledError } from '../../client/operations/jobs/handle-dead-jobs.ts';
 import { STATES_WITH_LISTS } from '../../client/operations/jobs/job.ts';
 import { listJobs } from '../../client/operations/jobs/list-jobs.ts';
+import { readJobRecord } from '../../client/operations/jobs/read-job-record.ts';
+import { priorityIn } from '../../kafka-protocol/job-kinds.ts';
 import { counted } from '../format.ts';
 import { goneMeanwhile } from '../job-texts.ts';
 import { inGroup } from '../records/in-group.ts';
 import { jobRow } from '../records/job-row.ts';
-import { change, INDEX, LETTER_ENDS, NAME, OFFSET, PartialChange, question, TIME } from './action.ts';
+import { change, INDEX, LETTER_ENDS, NAME, OFFSET, PartialChange, PLACE, question, TIME } from './action.ts';
 
 const PAGE_JOBS = 50;
 const SEARCH_MS_MAX = 10_000;
-const PLACE = v.object({ topic: NAME, partition: INDEX, offset: OFFSET });
 const DEAD_FILTER = v.object({
   key: v.optional(v.string()),
   id: v.optional(v.string()),
@@ -43,6 +44,12 @@ export const JOB_ACTIONS = {
         return { ...rest, jobs: jobs.map(jobRow) };
       }),
   ),
+
+  /** Leaders do not list it, so this reads the record. */
+  jobPriority: question(v.object({ job: PLACE, letter: v.nullable(PLACE) }), async ({ job, letter }, { client }) => {
+    const stored = await readJobRecord(client, job, letter);
+    return stored === undefined ? null : priorityIn(stored.record.headers);
+  }),
 
   planDeadJobs: question(HANDLING, ({ group, ...request }, context) =>
     inGroup(group, context, async (client, jobGroup) => {

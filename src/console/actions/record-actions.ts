@@ -19,10 +19,9 @@ import { readDecoded } from '../records/read-decoded.ts';
 import { recordJobs } from '../records/record-jobs.ts';
 import { excerptOf, isJsonDocument, type RecordRow } from '../records/record-row.ts';
 import { POLL_MS } from '../watch/poll.ts';
-import { change, INDEX, NAME, OFFSET, question } from './action.ts';
+import { change, INDEX, NAME, PLACE, question } from './action.ts';
 import { STREAMS } from './streams.ts';
 
-const PLACE = v.object({ topic: NAME, partition: INDEX, offset: OFFSET });
 const DESTINATION = { topic: NAME, partition: v.optional(INDEX) };
 const NEW_RECORD = v.object({
   ...DESTINATION,

@@ -73,8 +73,8 @@ export const STREAMS = {
   }),
 
   findJobs: question(
-    v.object({ text: v.pipe(TEXT, v.nonEmpty('Enter a name, a key or an id')) }),
-    ({ text }, context) => findJobs(text, context),
+    v.object({ text: v.pipe(TEXT, v.nonEmpty('Enter a name, a key or an id')), key: v.optional(TEXT) }),
+    ({ text, key }, context) => findJobs(text, key, context),
   ),
 
   live: question(LIVE, async function* (input, context) {

@@ -1,4 +1,5 @@
 /** Searches all queues for the job with a name, or else for the jobs with a key or an id. */
+import { JobsById } from '../../client/admin/job-ids.ts';
 import { shareSettings } from '../../client/admin/share-settings.ts';
 import { describeJob } from '../../client/operations/jobs/describe-job.ts';
 import {
@@ -9,6 +10,7 @@ import {
   type StateWithList,
 } from '../../client/operations/jobs/job.ts';
 import { listJobs } from '../../client/operations/jobs/list-jobs.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import type { Context } from '../context.ts';
 import { sentenceOf } from '../sentence-of.ts';
 import { queuesIn } from '../views/queues.ts';
@@ -24,22 +26,30 @@ export interface QueueFinds {
   readonly problems: readonly string[];
 }
 
+interface Sought {
+  readonly text: string;
+  readonly key: string | undefined;
+}
+
 /** One long list must not hold up the other lists and queues. Its own page goes on from there. */
 const LIST = { limit: 5, searchMsMax: 3000 };
 
-export async function* findJobs(text: string, context: Context): AsyncGenerator<QueueFinds> {
+/** `key` is that of the job whose id is `text`. */
+export async function* findJobs(text: string, key: string | undefined, context: Context): AsyncGenerator<QueueFinds> {
   const place = parsePlace(text);
   const queues = queuesIn(context.watch.picture);
   const readers = queues.filter(({ topics }) => topics.some((topic) => topic === place?.topic));
   // A key can look like a name.
   const named = readers.length > 0 ? place : undefined;
-  for (const { group } of named ? readers : queues) {
-    yield await (named ? byName(group, named, context) : byKeyOrId(group, text, context)).catch((error: Error) => ({
-      group,
-      jobs: [],
-      unfinished: [],
-      problems: [sentenceOf(error)],
-    }));
+  for (const { group, topics } of named ? readers : queues) {
+    yield await (named ? byName(group, named, context) : byKeyOrId(group, topics, { text, key }, context)).catch(
+      (error: Error) => ({
+        group,
+        jobs: [],
+        unfinished: [],
+        problems: [sentenceOf(error)],
+      }),
+    );
   }
 }
 
@@ -50,7 +60,12 @@ function byName(group: string, place: Place, context: Context): Promise<QueueFin
   });
 }
 
-function byKeyOrId(group: string, text: string, context: Context): Promise<QueueFinds> {
+function byKeyOrId(
+  group: string,
+  topics: readonly string[],
+  { text, key }: Sought,
+  context: Context,
+): Promise<QueueFinds> {
   return inGroup(group, context, async (client, jobGroup) => {
     const jobs = new Map<string, JobRow>();
     const unfinished: QueueFinds['unfinished'][number][] = [];
@@ -69,8 +84,18 @@ function byKeyOrId(group: string, text: string, context: Context): Promise<Queue
         if (page.next !== null) unfinished.push({ state, by });
       }
     }
+    /** No list has a job that only waits. */
+    async function lookUp(topic: string): Promise<void> {
+      const name = { id: text, key: key === undefined ? null : Buffer.from(key) };
+      const found = await new JobsById(client, topic).get(name, group);
+      if (found === undefined || found.state === 'finished') return;
+      const place = { topic, partition: found.partition, offset: found.offset };
+      jobs.set(placeName(place), jobRow(await describeJob(client, jobGroup, place, context.signal)));
+    }
+    const note = (error: Error): unknown => problems.add(sentenceOf(error));
+    if (jobGroup.featureLevel >= LEVEL.cancelledJobs) for (const topic of topics) await lookUp(topic).catch(note);
     // The dead jobs need other permissions than the rest.
-    for (const state of STATES_WITH_LISTS) await search(state).catch((error: Error) => problems.add(sentenceOf(error)));
+    for (const state of STATES_WITH_LISTS) await search(state).catch(note);
     return { group, jobs: [...jobs.values()], unfinished, problems: [...problems] };
   });
 }

@@ -9,6 +9,7 @@ import { lakeView } from './lake-view.ts';
 import { messagesView } from './messages-view.ts';
 import { overviewView } from './overview-view.ts';
 import { problemsView } from './problems-view.ts';
+import { schedulesView } from './schedules-view.ts';
 import { schemasView } from './schemas-view.ts';
 import { subjectView } from './subject-view.ts';
 import { topicView } from './topic-view.ts';
@@ -29,6 +30,7 @@ export const VIEWS = {
   group: { data: groupView },
   jobs: { data: jobsView },
   'find-jobs': { data: findJobsView },
+  schedules: { data: schedulesView },
   transactions: { data: transactionsView },
   brokers: { data: brokersView },
   cluster: { data: clusterView, everyMs: 1000 },

@@ -56,6 +56,8 @@ const EXPECTED: Record<Exclude<PageName, 'jobs' | 'find-jobs'>, Expected> = {
     normal: 'cents',
     huge: /and [\d,]+ more lines/,
   },
+  // Topics that have schedules are in job-ids.verify.ts.
+  schedules: { empty: 'No schedule was found', normal: 'No schedule was found', huge: 'topics were not searched' },
   // Open transactions are in records.verify.ts.
   transactions: { empty: 'No open transaction', normal: 'No open transaction', huge: 'No open transaction' },
   brokers: { empty: '3 of 3 up', normal: 'Yes, without an outage', huge: '3 of 3 up' },

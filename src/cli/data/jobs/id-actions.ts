@@ -104,7 +104,7 @@ export async function replaceById(
   if (replacement !== null) return print(`${describeReplacement(plan, replacement)}.`);
   printFound(target, job);
   printChange(change);
-  print('\nThe replacement is a new record at the end of the partition, with all its attempts.');
+  print('\nThe replacement is a new record with all its attempts, and comes after the other jobs of its key.');
   if (change.idWindowMs === undefined)
     print('If the id has a window, that cannot be kept. To give it a new one, add --id-window.');
   print(`Dry run: would replace job ${placeName(job)}. Add --offset ${job.offset} --execute to do it.`);

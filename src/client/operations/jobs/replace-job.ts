@@ -117,6 +117,7 @@ async function putBack(client: KafkaClient, plan: ReplacementPlan, error: Error)
   const [stored]: Stored[] = await Producer.open(client, job.topic, compressionOfCopies([record], bytesMax))
     .then((producer) => producer.send([record]))
     .catch(() => Promise.reject(lost(job, error)));
+  if (stored!.isDuplicate) throw lost(job, error);
   const name = placeName({ topic: job.topic, ...stored! });
   const window = change.idWindowMs === undefined ? ', and without any window of its id' : '';
   throw new PartlyChangedError(

@@ -15,15 +15,17 @@ import { navigate } from '../shell/navigation.ts';
 import { JobFacts } from './job-facts.tsx';
 import type { PageProps } from './page-props.ts';
 
-export function FindJobs({ data: { queues }, query: { text = '' } }: PageProps<'find-jobs'>) {
+export function FindJobs({ data: { queues }, query: { text = '', key = '' } }: PageProps<'find-jobs'>) {
   const [run, setRun] = useState(0);
-  const [draft, setDraft] = useState({ of: text, text });
-  const typed = draft.of === text ? draft.text : text;
+  const asked = link('find-jobs', { text, key });
+  const [draft, setDraft] = useState({ of: asked, text, key });
+  const typed = draft.of === asked ? draft : { of: asked, text, key };
   const topics = [...new Set(queues.flatMap((queue) => queue.topics))].sort();
   function submit(event: Event): void {
     event.preventDefault();
-    if (typed === text) setRun(run + 1);
-    else navigate(link('find-jobs', { text: typed }));
+    const href = link('find-jobs', { text: typed.text, key: typed.key });
+    if (href === asked) setRun(run + 1);
+    else navigate(href);
   }
   if (queues.length === 0) {
     return (
@@ -41,15 +43,23 @@ export function FindJobs({ data: { queues }, query: { text = '' } }: PageProps<'
           <Field
             label="Exact key, job id or name"
             placeholder="emails-0@17"
-            value={typed}
-            set={(value) => setDraft({ of: text, text: value })}
+            value={typed.text}
+            set={(value) => setDraft({ ...typed, text: value })}
+          />
+          <Field
+            label="Key, to find a waiting job by its id"
+            placeholder="none"
+            value={typed.key}
+            set={(value) => setDraft({ ...typed, key: value })}
           />
           <button type="submit" class="b">
             Find
           </button>
         </div>
       </form>
-      {text !== '' && <Finds key={`${run} ${text}`} text={text} changed={() => setRun(run + 1)} />}
+      {text !== '' && (
+        <Finds key={`${run} ${asked}`} text={text} jobKey={key || undefined} changed={() => setRun(run + 1)} />
+      )}
       {text !== '' && !topics.some((topic) => topic === parsePlace(text)?.topic) && (
         <RecordSearches text={text} topics={topics} />
       )}
@@ -57,13 +67,14 @@ export function FindJobs({ data: { queues }, query: { text = '' } }: PageProps<'
   );
 }
 
-function Finds({ text, changed }: { text: string; changed(): void }) {
+function Finds({ text, jobKey, changed }: { text: string; jobKey: string | undefined; changed(): void }) {
   const [finds, setFinds] = useState<readonly QueueFinds[]>([]);
   const [end, setEnd] = useState<{ error?: string }>();
   useEffect(() => {
     const abort = new AbortController();
     async function run(): Promise<void> {
-      for await (const found of stream('findJobs', { text }, abort.signal)) setFinds((last) => [...last, found]);
+      for await (const found of stream('findJobs', { text, key: jobKey }, abort.signal))
+        setFinds((last) => [...last, found]);
       setEnd({});
     }
     run().catch(({ message }: Error) => abort.signal.aborted || setEnd({ error: message }));

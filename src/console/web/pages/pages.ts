@@ -12,6 +12,7 @@ import { Messages } from './messages.tsx';
 import { Overview } from './overview.tsx';
 import type { PageProps } from './page-props.ts';
 import { Problems } from './problems.tsx';
+import { Schedules } from './schedules.tsx';
 import { Schemas } from './schemas.tsx';
 import { Subject } from './subject.tsx';
 import { Topic } from './topic.tsx';
@@ -41,6 +42,7 @@ export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
   group: { title: 'Group', View: Group, under: 'groups', hasColumns: true },
   jobs: { title: 'Jobs', View: Jobs, under: 'groups' },
   'find-jobs': { title: 'Find a job', View: FindJobs, under: 'groups' },
+  schedules: { title: 'Schedules', View: Schedules, rail: { section: 2, letter: 'e' } },
   transactions: { title: 'Transactions', View: Transactions, rail: { section: 2, letter: 'x' } },
   brokers: { title: 'Brokers', View: Brokers, rail: { section: 3, letter: 'b' } },
   cluster: { title: 'Cluster', View: Cluster, rail: { section: 3, letter: 'c' }, hasColumns: true },

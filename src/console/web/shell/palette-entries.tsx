@@ -24,10 +24,11 @@ export interface Entry {
 }
 
 const MATCHES_MAX = 10;
+const PAGE_WORDS: Readonly<Record<string, readonly string[]>> = { schedules: ['cron', 'repeating', 'ticks'] };
 const LIST_WORDS: Readonly<Record<StateWithList, readonly string[]>> = {
   running: ['active'],
   retrying: ['backoff', 'failing', 'failed'],
-  scheduled: ['delayed', 'due'],
+  scheduled: ['delayed', 'due', 'cancel', 'move'],
   dead: ['failed', 'retry', 'discard', 'resend', 'letters', 'dlq'],
 };
 
@@ -57,7 +58,7 @@ function fixedEntries({ topics, groups, queues, brokers }: Names, { isReadOnly, 
     ),
   ];
   return [
-    ...RAIL.map(({ page, title, letter }) => to(title, `Page, g ${letter}`, link(page))),
+    ...RAIL.map(({ page, title, letter }) => to(title, `Page, g ${letter}`, link(page), PAGE_WORDS[page])),
     ...(queues.length > 0 ? [to('Find a job', 'Page', link('find-jobs'), ['jobs', 'search', 'queues'])] : []),
     ...topics.map((name) => to(name, 'Topic', topicLink(name), ['configs', 'retention', 'write', 'empty', 'delete'])),
     ...groups.map((name) =>
