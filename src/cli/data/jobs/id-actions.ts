@@ -3,7 +3,7 @@ import { JobsById, type JobWithId } from '../../../client/admin/job-ids.ts';
 import type { KafkaClient } from '../../../client/kafka-client.ts';
 import { openJobGroup } from '../../../client/operations/jobs/ask-jobs.ts';
 import { cancelJob, describeCancellation } from '../../../client/operations/jobs/cancel-job.ts';
-import { placeName } from '../../../client/operations/jobs/job.ts';
+import { type Job, placeName } from '../../../client/operations/jobs/job.ts';
 import {
   type JobTarget,
   MissingJobError,
@@ -24,7 +24,7 @@ import type { ConnectionOptions } from '../../connection-options.ts';
 import { print, printable } from '../../terminal.ts';
 import { onInterrupt } from '../on-interrupt.ts';
 import { readable } from '../record-line.ts';
-import { jsonWithRecord, printFacts, printJob } from './job-facts.ts';
+import { printFacts, printJob, withRecord } from './job-facts.ts';
 import { timeText } from './job-table.ts';
 
 interface IdOptions extends ConnectionOptions {
@@ -50,6 +50,10 @@ export interface ReplaceOptions extends ChangeOptions {
   readonly idWindow?: number;
 }
 
+interface FoundJson extends Pick<Job, 'topic' | 'partition' | 'offset' | 'state' | 'attempts' | 'nextMs'> {
+  readonly id: string;
+}
+
 const KEY_ADVICE = 'For a job with a key, --key must name that key';
 
 export async function getById(client: KafkaClient, topic: string, id: string, options: GetOptions): Promise<void> {
@@ -61,7 +65,7 @@ export async function getById(client: KafkaClient, topic: string, id: string, op
   const job = await new JobsById(client, topic).get(target, group);
   if (job === undefined)
     throw new Error(`No job has this id and key. It has finished, was cancelled, or was never added. ${KEY_ADVICE}`);
-  if (json) printJson(target, job, {});
+  if (json) printJson(JSON.stringify(foundJson(target, job)), target, job);
   else printFound(target, job);
 }
 
@@ -75,7 +79,7 @@ export async function cancelById(
   const target = await targetOf(client, topic, id, options);
   const job = await unfinishedJob(client, target).catch(withCure(target, options));
   const outcome = execute ? await cancelJob(client, target, job).catch(withCure(target, options)) : null;
-  if (json) return printJson(target, job, { outcome, isDone: execute });
+  if (json) return printJson(JSON.stringify({ ...foundJson(target, job), outcome, isDone: execute }), target, job);
   if (outcome !== null) return print(`${describeCancellation(job, outcome)}.`);
   printFound(target, job);
   print(
@@ -100,7 +104,8 @@ export async function replaceById(
   // Stopping between its two steps would leave the job cancelled.
   if (execute) onInterrupt(() => {});
   const replacement = execute ? await replaceJob(client, plan).catch(withCure(target, options)) : null;
-  if (json) return printJson(target, job, { replacement, idWindowMs: change.idWindowMs ?? 0, isDone: execute });
+  const result = { replacement, idWindowMs: change.idWindowMs ?? 0, isDone: execute };
+  if (json) return printJson(JSON.stringify({ ...foundJson(target, job), ...result }), target, job);
   if (replacement !== null) return print(`${describeReplacement(plan, replacement)}.`);
   printFound(target, job);
   printChange(change);
@@ -161,8 +166,11 @@ function printChange({ due, priority, value, idWindowMs }: JobChange): void {
   ]);
 }
 
-function printJson({ topic, id }: JobTarget, job: JobWithId, result: object): void {
-  const { partition, offset, state, attempts = null, nextMs = null, record } = job;
-  const place = { topic, partition, offset };
-  print(jsonWithRecord({ ...place, id, state, attempts, nextMs, ...result }, record && { place, record }));
+function foundJson({ topic, id }: JobTarget, job: JobWithId): FoundJson {
+  const { partition, offset, state, attempts = null, nextMs = null } = job;
+  return { topic, partition, offset, id, state, attempts, nextMs };
+}
+
+function printJson(json: string, { topic }: JobTarget, { partition, offset, record }: JobWithId): void {
+  print(withRecord(json, record && { place: { topic, partition, offset }, record }));
 }

@@ -15,7 +15,7 @@ export function addIdCommands(jobs: Command): void {
       .argument('<ID>', 'the id with which the job was added', someText)
       .option('--key <TEXT>', "the job's key, if it has one")
       .option('--json', 'print JSON', false);
-  const change = (verb: string, description: string): Command =>
+  const changeCommand = (verb: string, description: string): Command =>
     command(verb, `${description}; a dry run without --execute`)
       .addOption(new Option('--dry-run', 'only show the job (the default)').conflicts('execute'))
       .option('--offset <OFFSET>', 'the offset that the dry run has shown; a newer job is left alone', wholeNumber(0))
@@ -28,11 +28,11 @@ export function addIdCommands(jobs: Command): void {
     .action((topic: string, id: string, options: GetOptions) =>
       withClient(options, async (client) => (await actions()).getById(client, topic, id, options)),
     );
-  change('cancel', 'cancel the job that has an id, in all groups').action(
+  changeCommand('cancel', 'cancel the job that has an id, in all groups').action(
     (topic: string, id: string, options: ChangeOptions) =>
       withClient(options, async (client) => (await actions()).cancelById(client, topic, id, options)),
   );
-  change('replace', 'change the time, priority or value of the job that has an id')
+  changeCommand('replace', 'change the time, priority or value of the job that has an id')
     .addOption(new Option('--now', 'make it due at once').conflicts(['delay', 'runAt']))
     .addOption(
       new Option('--delay <DURATION>', 'make it due this long from now, such as 90s or 3d')

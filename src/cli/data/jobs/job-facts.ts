@@ -22,9 +22,10 @@ export function printFacts(lines: readonly Line[]): void {
   for (const [label, text] of known) print(`${style('dim', label.padEnd(width))}  ${text}`);
 }
 
-export function jsonWithRecord(job: object, stored: JobRecord | undefined): string {
-  const members = JSON.stringify({ ...job, priority: stored ? priorityIn(stored.record.headers) : null }).slice(1, -1);
-  return `{${members},"record":${stored ? recordToJson(stored.place, stored.record) : null}}`;
+/** Adds the members `priority` and `record` to the JSON of a job. */
+export function withRecord(json: string, stored: JobRecord | undefined): string {
+  const priority = JSON.stringify({ priority: stored ? priorityIn(stored.record.headers) : null }).slice(1, -1);
+  return `${json.slice(0, -1)},${priority},"record":${stored ? recordToJson(stored.place, stored.record) : null}}`;
 }
 
 function contentOf({ key, value, headers }: LogRecord): Line[] {

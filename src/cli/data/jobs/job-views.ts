@@ -12,7 +12,7 @@ import type { ConnectionOptions } from '../../connection-options.ts';
 import { print, printable, printProblem, progress } from '../../terminal.ts';
 import { readable } from '../record-line.ts';
 import { type FilterOptions, filterOf } from './filter-options.ts';
-import { type Facts, jsonWithRecord, printJob } from './job-facts.ts';
+import { type Facts, printJob, withRecord } from './job-facts.ts';
 import { type JobName, placeOf } from './job-names.ts';
 import { jobJson, jobTable, timeText } from './job-table.ts';
 
@@ -49,7 +49,7 @@ export async function showJob(client: KafkaClient, group: string, name: JobName,
   progress('Searching for the job');
   const job = await describeJob(client, jobGroup, placeOf(name, jobGroup), NEVER);
   const stored = job.content === null ? undefined : await readJobRecord(client, job, job.letter);
-  if (json) return print(jsonWithRecord({ group, ...jobJson(job) }, stored));
+  if (json) return print(withRecord(JSON.stringify({ group, ...jobJson(job) }), stored));
   printJob(job, `${job.state} in group ${printable(group)}`, factsOf(job), stored?.record);
   if (job.mayBeDead) print('\nIt may be dead. To tell, you need permission to read the dead letters.');
   if (job.letter !== null)
