@@ -22,8 +22,8 @@ export class BatchClaims {
     return replaces ? undefined : this.#indexByHash.get(hash);
   }
 
-  add({ hash, runAtMs, windowMs, replaces }: RecordClaim, index: number): void {
-    this.#claims.push({ index, hash: Buffer.from(hash, 'latin1'), runAtMs, windowMs, replaces });
+  add({ hash, runAtMs, windowMs, replaces, changes }: RecordClaim, index: number): void {
+    this.#claims.push({ index, hash: Buffer.from(hash, 'latin1'), runAtMs, windowMs, replaces, changes });
     this.#indexByHash.set(hash, index);
   }
 

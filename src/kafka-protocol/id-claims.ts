@@ -2,7 +2,9 @@
  * The job ids that a batch asks for. A Produce request and the partition's command both carry them in this form.
  *
  *     claims = repeated (index of the record int32 | hash 12 bytes | runAtMs int64, -1 for none
- *                        | replaces int8, from feature level 18 | windowMs int56)
+ *                        | mode int8 | windowMs int56, or an offset with the mode `change`)
+ *
+ * The modes other than `add` need feature level 18.
  */
 
 export const ID_HASH_BYTES = 12;
@@ -11,7 +13,8 @@ export const ID_CLAIMS_MAX = 16_384;
 export const ID_WINDOW_MS_MAX = 366 * 86_400_000;
 /** A run-at header has 13 digits. */
 const RUN_AT_MS_MAX = 10 ** 13 - 1;
-const AT = { hash: 4, runAtMs: 16, replaces: 24, windowMs: 24 };
+const AT = { hash: 4, runAtMs: 16, mode: 24, windowMs: 24 };
+const MODE = { add: 0, replace: 1, change: 2 };
 
 export interface IdClaim {
   /** The position of the job in its batch. */
@@ -23,6 +26,8 @@ export interface IdClaim {
   readonly windowMs: number;
   /** The job cancels the one that has its id. */
   readonly replaces: boolean;
+  /** With `replaces`: only the job at this offset, and only while it waits for an attempt. The id keeps its window. */
+  readonly changes?: number | undefined;
 }
 
 /** A claim that the partition has rejected, with the offset of the job that has the id. */
@@ -33,13 +38,13 @@ export interface TakenId {
 
 export function encodeIdClaims(claims: readonly IdClaim[]): Uint8Array {
   const bytes = Buffer.allocUnsafe(claims.length * ID_CLAIM_BYTES);
-  for (const [row, { index, hash, runAtMs = -1, windowMs, replaces }] of claims.entries()) {
+  for (const [row, { index, hash, runAtMs = -1, windowMs, replaces, changes }] of claims.entries()) {
     const at = row * ID_CLAIM_BYTES;
     bytes.writeInt32BE(index, at);
     bytes.set(hash, at + AT.hash);
     writeInt64(bytes, at + AT.runAtMs, runAtMs);
-    writeInt64(bytes, at + AT.windowMs, windowMs);
-    if (replaces) bytes[at + AT.replaces] = 1;
+    writeInt64(bytes, at + AT.windowMs, changes ?? windowMs);
+    if (replaces) bytes[at + AT.mode] = changes === undefined ? MODE.replace : MODE.change;
   }
   return bytes;
 }
@@ -49,13 +54,16 @@ export function decodeIdClaims(encoded: Uint8Array): IdClaim[] {
   const claims: IdClaim[] = [];
   for (let at = 0; at + ID_CLAIM_BYTES <= bytes.length; at += ID_CLAIM_BYTES) {
     const runAtMs = readInt64(bytes, at + AT.runAtMs);
-    const replaces = bytes[at + AT.replaces] === 1;
+    const mode = bytes[at + AT.mode]!;
+    const replaces = mode === MODE.replace || mode === MODE.change;
+    const number = readInt64(bytes, at + AT.windowMs, replaces ? mode * 2 ** 24 : 0);
     claims.push({
       index: bytes.readInt32BE(at),
       hash: encoded.subarray(at + AT.hash, at + AT.hash + ID_HASH_BYTES),
       runAtMs: runAtMs === -1 ? undefined : runAtMs,
-      windowMs: readInt64(bytes, at + AT.windowMs, replaces ? 2 ** 24 : 0),
+      windowMs: mode === MODE.change ? 0 : number,
       replaces,
+      changes: mode === MODE.change ? number : undefined,
     });
   }
   return claims;

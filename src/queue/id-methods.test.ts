@@ -31,8 +31,13 @@ describe('get', () => {
     await cluster().advanceTime('1h');
     expect(await stateOf()).toBe('waiting');
     const attempt = Promise.withResolvers<void>();
-    await work('states', { backoffMs: HOUR_MS }, (running) => running.attempt === 1 && attempt.promise);
-    await expect.poll(stateOf, { timeout: 10_000 }).toBe('running');
+    const { values } = await work(
+      'states',
+      { backoffMs: HOUR_MS },
+      (running) => running.attempt === 1 && attempt.promise,
+    );
+    await expect.poll(() => values.length, { timeout: 10_000 }).toBe(1);
+    expect(await stateOf()).toBe('running');
     attempt.reject(new Error('Later'));
     await expect.poll(stateOf).toBe('retrying');
     expect(await queue.get('a', { ...name, group: 'other' })).toMatchObject({ state: 'waiting' });

@@ -308,7 +308,8 @@ export class ClusterWorkload {
     if (this.#isAdministering || this.#isStopping) return false;
     this.#administer(async (client) => {
       const count = topic.keys.length + 1;
-      for (let isForced = false; ; ) {
+      let isForced = false;
+      for (;;) {
         const answer = await client.ask(
           createPartitionsApi,
           isForced ? 2 : 1,
@@ -326,7 +327,7 @@ export class ClusterWorkload {
         if (code === ErrorCode.NONE || code === ErrorCode.INVALID_PARTITIONS) break;
         if (this.#isHopeless(code)) return;
         // An ordered group has unfinished jobs.
-        isForced ||= code === ErrorCode.POLICY_VIOLATION;
+        if (code === ErrorCode.POLICY_VIOLATION) isForced = true;
         client.switchBroker();
         await client.rest(RETRY_MS);
       }

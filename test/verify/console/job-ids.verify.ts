@@ -69,20 +69,15 @@ it('moves a job, and runs it now', async () => {
   await click(page, 'Move…');
   const runAt = new Date((Math.floor(Date.now() / HOUR_MS) + 5) * HOUR_MS);
   await page.getByLabel('New time').fill(localIso(+runAt).slice(0, 16));
-  await page.getByLabel('Id window').fill('long');
-  await click(page, 'Move the job');
-  await sees(page, 'Enter a duration');
-  await page.getByLabel('Id window').fill('');
   await lookOver(page, 'job-move');
   await click(page, 'Move the job');
-  await sees(page, 'Replaced job reminders-0@1 with reminders-0@2. If the id had a window, that has ended');
+  await sees(page, 'Replaced job reminders-0@1 with reminders-0@2');
   expect(await get()).toMatchObject({ state: 'scheduled', runAt, priority: 'low' });
 
   await page.goto(recordLink({ topic: 'reminders', partition: 0 }, 2));
   await sees(page, /Scheduled in reminders.*Priority\s+low/s);
   await lookOver(page, 'record-with-id');
   await click(page, 'Run now…');
-  await page.getByLabel('Id window').fill('1h');
   await click(page, 'Run now');
   await sees(page, 'with reminders-0@3');
   await queue.resume('reminders');

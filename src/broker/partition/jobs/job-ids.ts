@@ -57,7 +57,9 @@ export class JobIds {
     let growth = 0;
     for (const claim of claims) {
       const holder = this.#rowOf(claim.hash);
-      if (holder === undefined) growth++;
+      if (claim.changes !== undefined && !this.#isPendingAt(holder, claim.changes))
+        taken.push({ index: claim.index, offset: holder?.offset ?? claim.changes });
+      else if (holder === undefined) growth++;
       else if (this.#rejects(holder, claim, terms)) taken.push({ index: claim.index, offset: holder.offset });
       else if (claim.replaces) growth++;
     }
@@ -66,12 +68,13 @@ export class JobIds {
   }
 
   didAppend(claims: readonly IdClaim[], baseOffset: number, { nowMs, hasSuccessors }: IdTerms): void {
-    for (const { index, hash, runAtMs, windowMs, replaces } of claims) {
+    for (const { index, hash, runAtMs, windowMs, replaces, changes } of claims) {
       const offset = baseOffset + index;
       const earlier = hasSuccessors ? this.#rowOf(hash) : undefined;
       if (earlier !== undefined && replaces) this.#cancel(earlier);
       if (earlier !== undefined) this.#follow(offset, earlier.offset);
-      this.#table.set(hash, { offset, runAtMs, untilMs: windowMs > 0 ? nowMs + windowMs : 0 });
+      const keptMs = changes === undefined ? 0 : (earlier?.untilMs ?? 0);
+      this.#table.set(hash, { offset, runAtMs, untilMs: windowMs > 0 ? nowMs + windowMs : keptMs });
     }
   }
 
@@ -124,6 +127,10 @@ export class JobIds {
     if (this.#progress.hasMark(offset)) return 'ended';
     const stage = this.#progress.stageOf(offset, runAtMs);
     return stage === 'pending' && this.#cancelled.offsets.at(offset) ? 'ended' : stage;
+  }
+
+  #isPendingAt(holder: IdRow | undefined, offset: number): boolean {
+    return holder?.offset === offset && this.#stageOf(holder) === 'pending';
   }
 
   /** A running job may have read its data already, so only its window can stand for a new one. */

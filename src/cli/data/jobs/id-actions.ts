@@ -19,10 +19,8 @@ import {
 import { partitionsOf } from '../../../client/topic-partition.ts';
 import type { Priority } from '../../../kafka-protocol/job-kinds.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
-import { DURATION } from '../../../std/quantities.ts';
 import type { ConnectionOptions } from '../../connection-options.ts';
 import { print, printable } from '../../terminal.ts';
-import { onInterrupt } from '../on-interrupt.ts';
 import { readable } from '../record-line.ts';
 import { printFacts, printJob, withRecord } from './job-facts.ts';
 import { timeText } from './job-table.ts';
@@ -47,7 +45,6 @@ export interface ReplaceOptions extends ChangeOptions {
   readonly runAt?: number;
   readonly priority?: Priority;
   readonly value?: string;
-  readonly idWindow?: number;
 }
 
 interface FoundJson extends Pick<Job, 'topic' | 'partition' | 'offset' | 'state' | 'attempts' | 'nextMs'> {
@@ -101,17 +98,13 @@ export async function replaceById(
   const change = changeOf(options, Math.floor(client.clock.wallMs()));
   const plan = await planReplacement(client, target, change).catch(withCure(target, options));
   const { job } = plan;
-  // Stopping between its two steps would leave the job cancelled.
-  if (execute) onInterrupt(() => {});
-  const replacement = execute ? await replaceJob(client, plan).catch(withCure(target, options)) : null;
-  const result = { replacement, idWindowMs: change.idWindowMs ?? 0, isDone: execute };
+  const replacement = execute ? await replaceJob(plan).catch(withCure(target, options)) : null;
+  const result = { replacement, isDone: execute };
   if (json) return printJson(JSON.stringify({ ...foundJson(target, job), ...result }), target, job);
   if (replacement !== null) return print(`${describeReplacement(plan, replacement)}.`);
   printFound(target, job);
   printChange(change);
   print('\nThe replacement is a new record with all its attempts, and comes after the other jobs of its key.');
-  if (change.idWindowMs === undefined)
-    print('If the id has a window, that cannot be kept. To give it a new one, add --id-window.');
   print(`Dry run: would replace job ${placeName(job)}. Add --offset ${job.offset} --execute to do it.`);
 }
 
@@ -126,9 +119,9 @@ async function targetOf(
   return { topic, id, key: key === undefined ? null : Buffer.from(key), offset };
 }
 
-function changeOf({ now, delay, runAt, priority, value, idWindow }: ReplaceOptions, nowMs: number): JobChange {
-  const due = now ? 'now' : delay === undefined ? runAt : nowMs + delay;
-  return { due, priority, value: value === undefined ? undefined : Buffer.from(value), idWindowMs: idWindow };
+function changeOf({ now, delay, runAt, priority, value }: ReplaceOptions, nowMs: number): JobChange {
+  const due = now ? nowMs : delay === undefined ? runAt : nowMs + delay;
+  return { due, priority, value: value === undefined ? undefined : Buffer.from(value) };
 }
 
 function withCure({ topic, id }: JobTarget, { key }: IdOptions): (error: Error) => never {
@@ -156,13 +149,12 @@ function printFound({ topic, id }: JobTarget, job: JobWithId): void {
   printJob({ ...job, topic }, state, facts, record);
 }
 
-function printChange({ due, priority, value, idWindowMs }: JobChange): void {
+function printChange({ due, priority, value }: JobChange): void {
   print();
   printFacts([
-    ['New time', typeof due === 'number' ? timeText(due) : due],
+    ['New time', due === undefined ? null : timeText(due)],
     ['New priority', priority],
     ['New value', value && (readable(value) || '(empty)')],
-    ['New id window', idWindowMs === undefined ? null : DURATION.write(BigInt(idWindowMs))],
   ]);
 }
 

@@ -1,12 +1,11 @@
 /** The options of the commands that name a job by its id. */
-import { type Command, InvalidArgumentError, Option } from 'commander';
-import { ID_WINDOW_MS_MAX } from '../../../kafka-protocol/id-claims.ts';
+import { type Command, Option } from 'commander';
 import { PRIORITIES } from '../../../kafka-protocol/job-kinds.ts';
 import { addConnectionOptions, withClient } from '../../connection-options.ts';
 import { duration, jobTime, someText, wholeNumber } from '../../option-values.ts';
 import type { ChangeOptions, GetOptions, ReplaceOptions } from './id-actions.ts';
 
-const CHANGES = ['now', 'delay', 'runAt', 'priority', 'value', 'idWindow'] as const;
+const CHANGES = ['now', 'delay', 'runAt', 'priority', 'value'] as const;
 
 export function addIdCommands(jobs: Command): void {
   const command = (name: string, description: string): Command =>
@@ -42,7 +41,6 @@ export function addIdCommands(jobs: Command): void {
     .option('--run-at <TIME>', 'make it due at this time (2030-01-31T12:00:00Z)', jobTime)
     .addOption(new Option('--priority <PRIORITY>', 'its new priority').choices(PRIORITIES))
     .option('--value <TEXT>', 'its new value')
-    .option('--id-window <DURATION>', 'keep its id taken for this long from now (default: no window)', idWindow)
     .hook('preAction', checkChanges)
     .action((topic: string, id: string, options: ReplaceOptions) =>
       withClient(options, async (client) => (await actions()).replaceById(client, topic, id, options)),
@@ -57,11 +55,5 @@ function checkOffset(command: Command): void {
 
 function checkChanges(command: Command): void {
   if (CHANGES.every((name) => command.getOptionValue(name) === undefined))
-    command.error('error: say what to change, with --now, --delay, --run-at, --priority, --value or --id-window');
-}
-
-function idWindow(text: string): number {
-  const windowMs = duration(text);
-  if (windowMs <= ID_WINDOW_MS_MAX) return windowMs;
-  throw new InvalidArgumentError('A window can last up to 366 days.');
+    command.error('error: say what to change, with --now, --delay, --run-at, --priority or --value');
 }

@@ -9,15 +9,15 @@ import { type JobTarget, OutdatedJobError } from './job-by-id.ts';
 
 export type Cancellation = Exclude<CancelOutcome, 'not-found'>;
 
-/** A failure after which the job is cancelled, or may be. */
-export class PartlyChangedError extends Error {}
+/** The job may have been changed. */
+export class UnknownOutcomeError extends Error {}
 
 export async function cancelJob(client: KafkaClient, target: JobTarget, job: Place): Promise<Cancellation> {
   const outcome = await new JobsById(client, job.topic).cancel(target, job.offset).catch((error: Error) => {
     if (error instanceof RequestError && !isRetriable(error.code)) throw error;
-    throw new PartlyChangedError(`It is unknown whether job ${placeName(job)} was cancelled. ${error.message}`);
+    throw new UnknownOutcomeError(`It is unknown whether job ${placeName(job)} was cancelled. ${error.message}`);
   });
-  if (outcome === 'not-found') throw new OutdatedJobError(`Job ${placeName(job)} has just finished`);
+  if (outcome === 'not-found') throw new OutdatedJobError(`Job ${placeName(job)} has just finished or been cancelled`);
   return outcome;
 }
 

@@ -6,7 +6,7 @@ import { RUN_AT_HEADER, runAtHeader } from '../../../kafka-protocol/run-at-heade
 
 export interface HeaderChange {
   /** In milliseconds since 1970. */
-  readonly due?: number | 'now' | undefined;
+  readonly due?: number | undefined;
   readonly priority?: Priority | undefined;
 }
 
@@ -19,7 +19,7 @@ export function changeHeaders(
     ({ key }) =>
       !(key === RUN_AT_HEADER && due !== undefined) && !(key === JOB_HEADER.priority && priority !== undefined),
   );
-  if (typeof due === 'number') changed.push(runAtHeader(due));
+  if (due !== undefined) changed.push(runAtHeader(due));
   if (priority !== undefined && priority !== 'normal')
     changed.push({ key: JOB_HEADER.priority, value: Buffer.from(priority) });
   return changed;

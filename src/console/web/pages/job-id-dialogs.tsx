@@ -7,7 +7,7 @@ import type { JobRow } from '../../records/job-row.ts';
 import { type AnswerOf, call, useAnswer } from '../api.ts';
 import { Command } from '../parts/command.tsx';
 import { ChangeButton, Dialog, Effects } from '../parts/dialog.tsx';
-import { Field, Refusal, TimeField } from '../parts/form.tsx';
+import { Refusal, TimeField } from '../parts/form.tsx';
 import { Time } from '../parts/marks.tsx';
 import { toast } from '../parts/toast.tsx';
 import { isTime } from '../time.ts';
@@ -78,15 +78,10 @@ function CancelJob({ place, done }: Props) {
 function MoveJob({ place, isNow, done }: Props & { isNow: boolean }) {
   const { answer: job, error } = useAnswer('unfinishedJob', place);
   const [typedTime, setTime] = useState('');
-  const [typedWindow, setWindow] = useState('');
   const time = typedTime !== '' && isTime(Number(typedTime)) ? Number(typedTime) : undefined;
-  const idWindow = typedWindow.trim() || undefined;
   const isRunning = job?.state === 'running';
   const isReady = job !== undefined && !isRunning && (isNow || time !== undefined);
-  const words = [
-    ...(time === undefined ? ['--now'] : ['--run-at', new Date(time).toISOString()]),
-    ...(idWindow === undefined ? [] : ['--id-window', idWindow]),
-  ];
+  const words = time === undefined ? ['--now'] : ['--run-at', new Date(time).toISOString()];
   return (
     <Dialog
       title={
@@ -97,17 +92,18 @@ function MoveJob({ place, isNow, done }: Props & { isNow: boolean }) {
       }
       cancel="Keep it"
       confirm={isNow ? 'Run now' : 'Move the job'}
-      submit={isReady ? () => call('moveJob', { job: place, time, idWindow }).then(toast).finally(done) : undefined}
+      submit={isReady ? () => call('moveJob', { job: place, time }).then(toast).finally(done) : undefined}
     >
       <p>
         A new job with the same id, content and priority replaces it. That one has all its attempts, and comes after the
-        other jobs of its key. If the id has a window, that cannot be kept, so enter a new one.
+        other jobs of its key.
       </p>
       {job && <Facts {...job} />}
-      <div class="fields">
-        {!isNow && <TimeField label="New time" value={typedTime} set={setTime} />}
-        <Field label="Id window, from now" placeholder="none, or such as 24h" value={typedWindow} set={setWindow} />
-      </div>
+      {!isNow && (
+        <div class="fields">
+          <TimeField label="New time" value={typedTime} set={setTime} />
+        </div>
+      )}
       <Refusal text={isRunning ? 'The job has started, so a replacement would run it a second time' : error} />
       {isReady && <JobCommand verb="replace" place={place} job={job} words={words} />}
     </Dialog>

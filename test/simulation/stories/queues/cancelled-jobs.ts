@@ -1,5 +1,7 @@
 /** Cancelled jobs and successors through failovers, late requests, moves, a restore and new partitions. */
+
 import { movePartitions } from '../../../../src/client/admin/move-partitions.ts';
+import { planReplacement, replaceJob } from '../../../../src/client/operations/jobs/replace-job.ts';
 import { setPartitionCount } from '../../../../src/client/topics.ts';
 import type { CancelJobError, OpenQueue } from '../../../../src/queue/queue.d.cts';
 import { FLOOR_LEVEL } from '../../../../src/std/feature-level.ts';
@@ -153,6 +155,27 @@ async function cancelRetriedAfterOutage(seed: number): Promise<void> {
   await stage.work([1], 'accept');
 }
 
+/** An operator changes jobs that have meanwhile started, been replaced, or still wait. */
+async function changedAtLastMoment(seed: number): Promise<void> {
+  const { cluster, stage, queue } = await form(seed);
+  const ids = ['started', 'replaced', 'waiting'];
+  const delayOf = (id: string): number => (id === 'started' ? 0 : HOUR_MS);
+  await cluster.step(queue.add(ids.map((id) => ({ id, value: id, delayMs: delayOf(id), idWindowMs: HOUR_MS }))));
+  const planOf = (id: string) =>
+    planReplacement(clientOf(cluster), { topic: JOBS, id, key: null }, { due: stage.nowMs });
+  const plans = await cluster.step(Promise.all(ids.map(planOf)));
+  await stage.work([0], 'accept');
+  await cluster.step(queue.add({ id: 'replaced', value: 'newer', delayMs: HOUR_MS, replace: true }));
+  const results = await cluster.step(Promise.allSettled(plans.map(replaceJob)));
+  expectSame(
+    'The changes',
+    results.map(({ status }) => status),
+    ['rejected', 'rejected', 'fulfilled'],
+  );
+  await stage.work([4], 'accept');
+  expectSame('A duplicate', (await cluster.step(queue.add({ id: 'waiting', value: 'again' }))).isDuplicate, true);
+}
+
 async function cancelledInBackoff(seed: number): Promise<void> {
   const { cluster, stage, queue } = await form(seed, { ordersByKey: true, backoffMs: HOUR_MS });
   await cluster.step(queue.add(['failed', 'running', 'last'].map((id) => ({ id, key: 'key', value: id }))));
@@ -240,6 +263,7 @@ export const CANCEL_STORIES = {
   cancelledInBackoff,
   cancelledMoveAndRestart,
   cancelRacesWithFetch,
+  changedAtLastMoment,
   cancelRetriedAfterOutage,
   growthKeepsIds,
   repeatedCancel,
