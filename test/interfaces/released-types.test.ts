@@ -11,6 +11,9 @@ const OPTIONS = '--noEmit --strict --exactOptionalPropertyTypes --skipLibCheck -
 const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const releases = readdirSync(RELEASED_TYPES);
 
+/** CHANGELOG.md has the upgrade step for each. */
+const ANNOUNCED_BREAKS = [/^any<OpenQueue>.* builds it by hand\.\n.*missing the following properties.*: get, cancel$/];
+
 const releasedTypes = (version: string, name: string): string =>
   readFileSync(join(RELEASED_TYPES, version, `${name}.d.cts`), 'utf8');
 
@@ -53,7 +56,7 @@ test("every use of a release's types compiles with today's declarations", () => 
       now: readFileSync(currentTypesFile(name), 'utf8'),
     })),
   );
-  expect(brokenUses(changes).flat()).toEqual([]);
+  expect(brokenUses(changes).flat()).toEqual(ANNOUNCED_BREAKS.map((each) => expect.stringMatching(each)));
 });
 
 test('the types of this version are recorded: `npm run interfaces` does that', () => {
