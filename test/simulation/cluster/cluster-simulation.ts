@@ -563,14 +563,14 @@ export class ClusterSimulation {
   }
 
   /** Advances virtual time until the promise settles. */
-  async #settle<T>(promise: Promise<T>, limitMs: number, what: string): Promise<T> {
+  async #settle<T>(promise: Promise<T>, limitMs: number, what: string, progress = (): number => 0): Promise<T> {
     let ended = false;
     const settled = (): void => {
       ended = true;
     };
     promise.then(settled, settled);
-    if (!(await this.#runUntil(this.#time.now + limitMs, () => ended))) {
-      throw new Violation(`${what} did not end within ${limitMs} ms`);
+    for (let before = progress(); !(await this.#runUntil(this.#time.now + limitMs, () => ended)); before = progress()) {
+      if (progress() <= before) throw new Violation(`${what} did not end within ${limitMs} ms`);
     }
     return promise;
   }
@@ -645,11 +645,17 @@ export class ClusterSimulation {
     const limitMs = Math.ceil(CONVERGE_MS / Math.min(1, ...this.plan.clockRates));
     for (const [at, stopped] of stops.entries())
       await this.#settle(stopped, limitMs, `The requests to ${workloads[at]?.name}`);
-    const readers = this.#workload.sessionReaders.map((reader) => reader.stop());
-    const readMs = CONVERGE_MS + this.#smallReadsMs;
-    await this.#settle(Promise.all(readers), readMs, 'Reading to the end with sessions and racks');
+    await this.#finishSessionReaders();
     if (this.#fleet !== undefined) await this.#assignEverything(this.#fleet);
     if (this.#queues !== undefined) await this.#drain(this.#queues, core);
+  }
+
+  /** A long run can leave so much in the object store that only a lack of progress is a fault. */
+  async #finishSessionReaders(): Promise<void> {
+    const readers = this.#workload.sessionReaders;
+    const progress = (): number => readers.reduce((sum, reader) => sum + reader.progress, 0);
+    const stopped = Promise.all(readers.map((reader) => reader.stop()));
+    await this.#settle(stopped, CONVERGE_MS, 'Reading to the end with sessions and racks', progress);
   }
 
   async #drain(queues: QueueWorkload, core: readonly SimulatedNode[]): Promise<void> {

@@ -36,6 +36,11 @@ export class SessionReader extends Actor {
     this.#listKeys = listKeys;
   }
 
+  /** Once the reader is stopped, it only grows. */
+  get progress(): number {
+    return this.#readings.values().reduce((sum, { cursor }) => sum + cursor.offset, 0);
+  }
+
   addCoverage(coverage: Coverage): void {
     for (const [name, count] of Object.entries(this.#consumer.counts)) {
       coverage[`fetch.${name}`] = (coverage[`fetch.${name}`] ?? 0) + count;
