@@ -53,8 +53,9 @@ export function onlyPriorityOf(kinds: number): Priority | undefined {
 /** Like {@link kindsOf}, for decoded headers. */
 export function priorityIn(headers: readonly RecordHeader[]): Priority {
   const value = headers.findLast(({ key }) => key === JOB_HEADER.priority)?.value;
-  const text = value && Buffer.from(value).toString();
-  return PRIORITIES.find((each) => each === text) ?? 'normal';
+  if (!value) return 'normal';
+  if (isAt(VALUES.high, value, 0, value.length)) return 'high';
+  return isAt(VALUES.low, value, 0, value.length) ? 'low' : 'normal';
 }
 
 function isAt(text: Uint8Array, bytes: Uint8Array, from: number, to: number): boolean {

@@ -10,7 +10,7 @@ import { checkId } from './adding/job-id.ts';
 import { needs } from './permissions.ts';
 import type { CancelOptions, CancelOutcome, FoundJob, GetOptions, OpenQueue } from './queue.d.cts';
 import type { QueueCalls } from './queue-calls.ts';
-import { withRecordFields } from './record-fields.ts';
+import { WITH_DATA, withRecordFields } from './record-fields.ts';
 import { unknownName } from './unknown-name.ts';
 
 export class CancelJobError extends Error {
@@ -81,7 +81,7 @@ async function getJob(jobs: JobsById, name: JobName, group: string | undefined):
   if (found === undefined) return undefined;
   const { record = { key: name.key, value: null, headers: [] }, nextMs, ...rest } = found;
   return withRecordFields(
-    { id: name.id, ...rest, nextAt: nextMs === undefined ? undefined : new Date(nextMs) },
+    { __proto__: WITH_DATA, id: name.id, ...rest, nextAt: nextMs === undefined ? undefined : new Date(nextMs) },
     record,
   );
 }

@@ -8,7 +8,7 @@ import { type OwnRetries, ownDelayMs, ownRetriesIn } from './own-retries.ts';
 import { handBack, type Lock } from './partition-locks.ts';
 import type { GroupRules } from './prepare-queue.ts';
 import type { Handler, Job, WorkerOptions } from './queue.d.cts';
-import { originOf, withRecordFields } from './record-fields.ts';
+import { originOf, WITH_DATA, withRecordFields } from './record-fields.ts';
 import type { Fate } from './reporter.ts';
 
 /** Handlers that block the event loop for longer are followed by a pause, for acknowledgements and renewals. */
@@ -191,6 +191,7 @@ function jobOf({ topic, attempts }: WorkerOptions, lock: Lock, record: LogRecord
   // Only with a lease can a job get more attempts than its group has.
   const isGroupsLast = lock.isLastAttempt && (own.attempts === undefined || !lock.isLease);
   const job = {
+    __proto__: WITH_DATA,
     topic,
     partition,
     offset,

@@ -10,8 +10,8 @@ import type { Job, TypedJob } from './queue.d.cts';
 type Headers = LogRecord['headers'];
 type RecordFields = Pick<TypedJob<unknown>, 'runAt' | 'key' | 'value' | 'data' | 'priority' | 'headers'>;
 
-/** `data` is inherited, so that printing or copying a job whose value is not JSON does not throw. */
-const WITH_DATA = {
+/** The prototype of jobs. `data` is inherited, so that printing or copying a job whose value is not JSON does not throw. */
+export const WITH_DATA = {
   get data(): unknown {
     const { value } = this as unknown as Job;
     try {
@@ -22,32 +22,36 @@ const WITH_DATA = {
   },
 };
 
-/** The bytes are copied, because a handler may change them and the next attempt may use the same decoded batch. */
-export function withRecordFields<Own extends object>(
+/** `own` inherits from {@link WITH_DATA}. The bytes are copied, because a handler may change them and the next attempt may use the same decoded batch. */
+export function withRecordFields<Own extends { readonly __proto__: typeof WITH_DATA }>(
   own: Own,
   { key, value, headers }: Pick<LogRecord, 'key' | 'value' | 'headers'>,
 ): Own & RecordFields {
-  const named = Array.from(
-    Map.groupBy(headers, (header) => header.key),
-    ([name, same]) => {
-      const values = same.map((header) => Buffer.from(header.value ?? []));
-      return [name, values.length === 1 ? values[0] : values];
-    },
-  );
   const runAtMs = runAtIn(headers);
-  return Object.assign(Object.setPrototypeOf(own, WITH_DATA), {
-    runAt: runAtMs === undefined || Number.isNaN(runAtMs) ? undefined : new Date(runAtMs),
-    key: key && Buffer.from(key),
-    value: value && Buffer.from(value),
-    priority: priorityIn(headers),
-    headers: Object.fromEntries(named),
-  });
+  const job = own as Own & { -readonly [Name in keyof RecordFields]: RecordFields[Name] };
+  job.runAt = runAtMs === undefined || Number.isNaN(runAtMs) ? undefined : new Date(runAtMs);
+  job.key = key && Buffer.from(key);
+  job.value = value && Buffer.from(value);
+  job.priority = priorityIn(headers);
+  job.headers = byName(headers);
+  return job;
+}
+
+function byName(headers: Headers): Job['headers'] {
+  const named = new Map<string, Buffer | Buffer[]>();
+  for (const { key, value } of headers) {
+    const bytes = Buffer.from(value ?? []);
+    const earlier = named.get(key);
+    if (Array.isArray(earlier)) earlier.push(bytes);
+    else named.set(key, earlier === undefined ? bytes : [earlier, bytes]);
+  }
+  return named.size === 0 ? {} : Object.fromEntries(named);
 }
 
 export function originOf(headers: Headers): Pick<Job, 'id' | 'schedule'> {
-  const [id, schedule, previous] = [JOB_HEADER.id, JOB_HEADER.schedule, JOB_HEADER.previousTick].map((name) =>
-    textIn(headers, name),
-  );
+  const id = textIn(headers, JOB_HEADER.id);
+  const schedule = textIn(headers, JOB_HEADER.schedule);
+  const previous = textIn(headers, JOB_HEADER.previousTick);
   return {
     ...(id !== undefined && { id }),
     ...(schedule !== undefined && {

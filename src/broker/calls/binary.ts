@@ -63,7 +63,11 @@ export function struct<Value>(fields: { readonly [Name in keyof Value]: Layout<V
     write(writer, value) {
       for (const name of names) fields[name].write(writer, value[name]);
     },
-    read: (reader) => Object.fromEntries(names.map((name) => [name, fields[name].read(reader)])) as Value,
+    read(reader) {
+      const value = {} as Value;
+      for (const name of names) value[name] = fields[name].read(reader);
+      return value;
+    },
   };
 }
 

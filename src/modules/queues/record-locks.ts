@@ -108,20 +108,31 @@ export class RecordLocks {
   /** Locks the records for a whole duration from now, so no two leaders compare their clocks. */
   set(span: OffsetRange, lock: NewLock): void {
     const { clock, configs } = this.#host;
-    const isPlain = lock.kind === 'plain';
+    const { memberId, deliveries, kind, isSuspect, sinceMs } = lock;
+    const isPlain = kind === 'plain';
     const configuredMs = isPlain ? configs()['share.record.lock.duration.ms'] : leaseMs(configs());
     const durationMs = Math.max(configuredMs, lock.durationMs ?? 0);
     const holdsKey = lock.holdsKey || configs()['share.key.ordering.enable'];
     const graceMs = holdsKey && !isPlain ? KEY_GRACE.fixedMs + KEY_GRACE.share * durationMs : 0;
     const untilMs = clock.monotonicMs() + durationMs + graceMs;
-    this.#locks.set(span, { ...lock, durationMs, holdsKey, untilMs, reconnectByMs: Infinity });
+    this.#locks.set(span, {
+      memberId,
+      deliveries,
+      kind,
+      isSuspect,
+      sinceMs,
+      durationMs,
+      holdsKey,
+      untilMs,
+      reconnectByMs: Infinity,
+    });
   }
 
   /** The settlement that stores a lease. {@link inherited} reads it. */
   leased({ from, to, value: { deliveries, memberId, isSuspect } }: Locked): Settlement {
     const configs = this.#host.configs();
     const delayMs = configs['share.key.ordering.enable'] ? leaseMs(configs) : -1;
-    const details = { ...NO_DETAILS, memberId: memberId.slice(0, WORKER_ID_LENGTH_MAX), delayMs, isSuspect };
+    const details = { memberId: memberId.slice(0, WORKER_ID_LENGTH_MAX), reason: '', delayMs, isSuspect };
     return { from, to, outcome: 'leased', deliveries, details };
   }
 

@@ -5,7 +5,7 @@ export interface ValuedRange<Value> extends OffsetRange {
 }
 
 /** A change moves all later entries of its array, so many ranges are kept in several. */
-const CHUNK_RANGES_MAX = 512;
+const CHUNK_RANGES_MAX = 256;
 
 /** A map from offsets to values, in which neighbours with the same value share one entry. */
 export class OffsetRanges<Value> {
@@ -13,6 +13,8 @@ export class OffsetRanges<Value> {
   /** In ascending order. None is empty. */
   #chunks: ValuedRange<Value>[][] = [];
   #size = 0;
+  /** The chunk that was last searched for. The next offset is usually near. */
+  #recent = 0;
 
   constructor(isSame: (some: Value, other: Value) => boolean = Object.is) {
     this.#isSame = isSame;
@@ -44,7 +46,7 @@ export class OffsetRanges<Value> {
   /** The first range without what lies below the offset. */
   firstFrom(offset: number): ValuedRange<Value> | undefined {
     const range = this.#rangeFrom(offset);
-    return range === undefined || range.from >= offset ? range : { ...range, from: offset };
+    return range === undefined || range.from >= offset ? range : { from: offset, to: range.to, value: range.value };
   }
 
   overlaps({ from, to }: OffsetRange): boolean {
@@ -70,14 +72,22 @@ export class OffsetRanges<Value> {
 
   /** Removes and returns what lies within the span. */
   take(span: OffsetRange): ValuedRange<Value>[] {
-    const taken = this.within(span);
-    for (const { from, to, value } of taken) {
-      const whole = this.#rangeFrom(from)!;
-      const rest: ValuedRange<Value>[] = [];
-      if (whole.from < from) rest.push({ from: whole.from, to: from, value });
-      if (whole.to > to) rest.push({ from: to, to: whole.to, value });
-      this.#splice(from, 1, rest);
+    const taken: ValuedRange<Value>[] = [];
+    for (let next = span.from; next < span.to && this.#size > 0;) {
+      const at = this.#chunkOf(next);
+      const chunk = this.#chunks[at]!;
+      const index = indexIn(chunk, next);
+      const whole = chunk[index];
+      if (whole === undefined || whole.from >= span.to) break;
+      const { value } = whole;
+      const from = Math.max(next, whole.from);
+      const to = Math.min(span.to, whole.to);
+      if (whole.to > to) chunk[index] = { from: to, to: whole.to, value };
+      if (whole.from < from) this.#put(at, index, { from: whole.from, to: from, value }, whole.to > to);
+      else if (whole.to === to) this.#remove(at, index);
+      taken.push({ from, to, value });
       this.#size -= to - from;
+      next = to;
     }
     return taken;
   }
@@ -87,21 +97,24 @@ export class OffsetRanges<Value> {
   }
 
   set(span: OffsetRange, value: Value): void {
-    let { from, to } = span;
+    const { from, to } = span;
     if (from >= to) return;
     this.take(span);
+    if (this.#size === 0) this.#chunks = [[]];
     this.#size += to - from;
-    const before = this.#rangeFrom(from - 1);
-    const after = this.#rangeFrom(to);
+    const at = this.#chunkOf(from);
+    const chunk = this.#chunks[at]!;
+    const index = indexIn(chunk, from);
+    const chunkBefore = index > 0 || at === 0 ? chunk : this.#chunks[at - 1]!;
+    const indexBefore = (chunkBefore === chunk ? index : chunkBefore.length) - 1;
+    const before = indexBefore < 0 ? undefined : chunkBefore[indexBefore];
+    const after = chunk[index];
+    const joinsAfter = after?.from === to && this.#isSame(after.value, value);
+    const end = joinsAfter ? after.to : to;
     if (before?.to === from && this.#isSame(before.value, value)) {
-      from = before.from;
-      this.#splice(from, 1, []);
-    }
-    if (after?.from === to && this.#isSame(after.value, value)) {
-      to = after.to;
-      this.#splice(after.from, 1, []);
-    }
-    this.#splice(from, 0, [{ from, to, value }]);
+      chunkBefore[indexBefore] = { from: before.from, to: end, value };
+      if (joinsAfter) this.#remove(at, index);
+    } else this.#put(at, index, { from, to: end, value }, !joinsAfter);
   }
 
   /** The first range that contains the offset or lies after it. */
@@ -111,29 +124,45 @@ export class OffsetRanges<Value> {
     return chunk[indexIn(chunk, offset)];
   }
 
-  /** Splices at the position of that range. */
-  #splice(offset: number, removed: 0 | 1, added: readonly ValuedRange<Value>[]): void {
-    if (this.#chunks.length === 0) this.#chunks = [[]];
-    const at = this.#chunkOf(offset);
+  /** Unless it `isInserted`, the range takes the place of the one at that position. */
+  #put(at: number, index: number, range: ValuedRange<Value>, isInserted: boolean): void {
     const chunk = this.#chunks[at]!;
-    chunk.splice(indexIn(chunk, offset), removed, ...added);
-    if (chunk.length === 0) this.#chunks.splice(at, 1);
-    else if (chunk.length > CHUNK_RANGES_MAX) this.#chunks.splice(at + 1, 0, chunk.splice(CHUNK_RANGES_MAX / 2));
+    if (!isInserted || index === chunk.length) chunk[index] = range;
+    else chunk.splice(index, 0, range);
+    if (chunk.length > CHUNK_RANGES_MAX) this.#chunks.splice(at + 1, 0, chunk.splice(CHUNK_RANGES_MAX / 2));
+  }
+
+  #remove(at: number, index: number): void {
+    const chunk = this.#chunks[at]!;
+    if (chunk.length === 1) this.#chunks.splice(at, 1);
+    else chunk.splice(index, 1);
   }
 
   /** The first chunk that ends after the offset, or else the last one. */
   #chunkOf(offset: number): number {
+    const chunks = this.#chunks;
+    const last = chunks.length - 1;
+    const recent = Math.min(this.#recent, last);
+    const isAfterPrevious = recent === 0 || endOf(chunks[recent - 1]!) <= offset;
+    if (isAfterPrevious && (recent === last || endOf(chunks[recent]!) > offset)) return recent;
     let low = 0;
-    for (let high = this.#chunks.length - 1; low < high;) {
+    for (let high = last; low < high;) {
       const middle = (low + high) >>> 1;
-      if (this.#chunks[middle]!.at(-1)!.to <= offset) low = middle + 1;
+      if (endOf(chunks[middle]!) <= offset) low = middle + 1;
       else high = middle;
     }
+    this.#recent = low;
     return low;
   }
 }
 
+function endOf(chunk: readonly OffsetRange[]): number {
+  return chunk[chunk.length - 1]!.to;
+}
+
 function indexIn(spans: readonly OffsetRange[], offset: number): number {
+  if (spans.length === 0 || spans[0]!.to > offset) return 0;
+  if (endOf(spans) <= offset) return spans.length;
   let low = 0;
   for (let high = spans.length; low < high;) {
     const middle = (low + high) >>> 1;
