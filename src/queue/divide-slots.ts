@@ -14,8 +14,9 @@ export interface Room {
 }
 
 /**
- * The leader that was asked longest ago comes first. Those with a backlog share the slots, and a lower priority gets only a turn now and then. The others may keep slots to
- * wait for jobs only if no leader would go short. Otherwise they are watched, or polled if they cannot be.
+ * The leader that was asked longest ago comes first. Those with a backlog share the slots, and a lower priority gets only
+ * a turn now and then. The others may keep slots to wait for jobs only if no leader would go short. Otherwise they are
+ * watched, or polled if they cannot be.
  */
 export function divideSlots(all: readonly LeaderSession[], { vacant, holdsSuspect, nowMs }: Room): void {
   const sessions = [...all].sort((a, b) => a.fetchedMs - b.fetchedMs);
@@ -38,6 +39,9 @@ export function divideSlots(all: readonly LeaderSession[], { vacant, holdsSuspec
     const backlogSlots = served.includes(session) ? Math.ceil(vacant / served.length) : 0;
     const slots = Math.max(0, Math.min(free, hasBacklog ? backlogSlots : waitingSlots));
     if (session.givesLeases && !hasBacklog) return { slots, waitMs: WAIT_MS.interruptible, takesSuspect: false };
+    // A leader that is passed over may have got an urgent job since its last response.
+    if (session.givesLeases && !served.includes(session) && nowMs - session.askedMs >= POLL_MS)
+      return { slots: 0, waitMs: 0, takesSuspect: false };
     const waitMs = mayWait && !session.givesLeases ? WAIT_MS[session.hasLocks ? 'withLocks' : 'idle'] : 0;
     return slots === 0 ? undefined : { slots, waitMs, takesSuspect: session === suspectSource };
   };

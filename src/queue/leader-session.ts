@@ -80,6 +80,8 @@ export class LeaderSession {
   passes = 0;
   hasSuspects = false;
   fetchedMs = Number.NEGATIVE_INFINITY;
+  /** Like `fetchedMs`, but a fetch without slots counts too. */
+  askedMs = Number.NEGATIVE_INFINITY;
   isClosed = false;
   readonly #address: string;
   readonly #host: SessionHost;
@@ -233,6 +235,7 @@ export class LeaderSession {
   }
 
   async #fetch(parts: readonly Part[], fetch: Fetch): Promise<void> {
+    this.askedMs = this.#nowMs;
     if (fetch.slots > 0) this.fetchedMs = this.#nowMs;
     const results = await this.#sendFetch(
       parts,

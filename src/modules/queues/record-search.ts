@@ -64,7 +64,7 @@ export class RecordSearch {
     this.#request = request;
     this.#partitions = partitions;
     this.#isWatch = session.isWorker && request.maxRecords === 0;
-    session.fetches++;
+    if (!this.#isWatch) session.fetches++;
   }
 
   /** Takes its part of the records that so many fetches wait for. Returns whether the search is over. */
