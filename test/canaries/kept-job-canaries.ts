@@ -71,7 +71,7 @@ export const KEPT_JOB_CANARIES: readonly Canary[] = [
     name: 'header-needs-config',
     bug: 'A delayed job runs at once on a topic without the config',
     harness: 'story',
-    story: 'delayWithoutConfig',
+    story: 'delayFromBeforeRaise',
     file: `${QUEUES}/rest-of-log.ts`,
     find: 'if (!mayHaveRunAt(records)) return false;',
     replace: 'return false;',

@@ -1,7 +1,10 @@
 /** With default configs, retention keeps a worker's unfinished jobs and open dead letters, up to the broker's limit. */
+
+import { raiseFeatureLevel } from '../../../../src/client/feature-level.ts';
 import { openJobGroup } from '../../../../src/client/operations/jobs/ask-jobs.ts';
 import { handleDeadJobs } from '../../../../src/client/operations/jobs/handle-dead-jobs.ts';
 import { RejectJobError } from '../../../../src/queue/job-errors.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../../../../src/std/feature-level.ts';
 import { DAY_MS } from '../../cluster/queues/broker-clocks.ts';
 import { DEAD_LETTERS, QUEUE_GROUP } from '../../cluster/queues/queue-plan.ts';
 import { WorkerProcess } from '../../cluster/queues/worker-process.ts';
@@ -127,6 +130,24 @@ export async function delayWithoutConfig(seed: number): Promise<void> {
   cluster.time.leap(19 * DAY_MS);
   await expectStart(stage, JOBS, 1);
   await stage.takeNothing(await stage.newMember());
+  cluster.time.leap(DAY_MS);
+  await stage.work([1], 'accept');
+}
+
+/** The partition has no note of a delayed job from before level 18, so the group must find it in the batch. */
+export async function delayFromBeforeRaise(seed: number): Promise<void> {
+  const cluster = new StoryCluster(seed);
+  for (const node of cluster.nodes) node.highestFeatureLevel = FLOOR_LEVEL;
+  const stage = await QueueStage.form(cluster);
+  await stage.addJobs({}, { runAtMs: stage.nowMs + DAY_MS }, {});
+  for (const node of cluster.nodes) node.highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
+  await cluster.step(Promise.all(cluster.nodes.map((node) => node.stop())));
+  await cluster.form();
+  await cluster.time.runFor(5_000);
+  expectSame('The level', (await cluster.step(raiseFeatureLevel(clientOf(cluster)))).now, HIGHEST_FEATURE_LEVEL);
+  const member = await stage.newMember();
+  await stage.acknowledge(member, await stage.take(member, [0, 2]), 'accept');
+  await stage.takeNothing(member);
   cluster.time.leap(DAY_MS);
   await stage.work([1], 'accept');
 }
