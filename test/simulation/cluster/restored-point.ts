@@ -2,6 +2,7 @@
 
 import type { FoundCluster } from '../../../src/admin-api/restore.ts';
 import type { MetadataImage } from '../../../src/broker/cluster/metadata/metadata-image.ts';
+import { isMoving } from '../../../src/broker/cluster/metadata/metadata-image.ts';
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata/metadata-state-codec.ts';
 import { storedBaseOffset, storedNextOffset, storedSizeBytes } from '../../../src/broker/partition/log/stored-batch.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
@@ -139,6 +140,9 @@ async function compare(
       throw new Violation(`Topic ${name} is not restored as it was`);
     }
     for (const { partition, groupId } of topic.partitions) {
+      // The cluster adds replicas to internal topics, and those are empty at first.
+      const hasSettled = (): boolean => !isMoving(imageOf(node)!.topicById(topicId)!.partitions[partition]!);
+      if (!hasSettled()) await cluster.until(hasSettled, STEP_MS, 'A restored partition does not get its new replicas');
       if (node.driver!.get(groupId) === undefined) continue;
       compared++;
       const read = contentOf(node.driver!, groupId);
