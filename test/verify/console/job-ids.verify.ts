@@ -60,7 +60,7 @@ it('finds a waiting job by its id, and cancels only the job that the dialog show
 
 it('moves a job, and runs it now', async () => {
   const { queue, ran, page } = await pausedQueue('reminders');
-  await queue.add({ id: 'renew', key: 'ada', value: 'Renew', priority: 'low', delayMs: HOUR_MS });
+  await queue.add({ id: 'renew', key: 'ada', value: 'Renew', priority: 'low', delayMs: HOUR_MS, idWindowMs: HOUR_MS });
   const get = () => queue.get('renew', { key: 'ada' });
   await click(page, 'Refresh');
   await page.getByRole('cell', { name: 'renew', exact: true }).click();
