@@ -46,6 +46,14 @@ export function writeQueue(port: number, part: keyof typeof QUEUES): Promise<voi
   });
 }
 
+/** Before feature level 18, a schedule had no priority and did not remember its last tick. */
+export function withScheduleDefaults(queues: readonly { schedules: readonly object[] }[]): unknown[] {
+  return queues.map((queue) => ({
+    ...queue,
+    schedules: queue.schedules.map((each) => ({ lastTickMs: -1, priority: 'normal', ...each })),
+  }));
+}
+
 export function readQueues(port: number): Promise<unknown[]> {
   const read = async (client: KafkaClient, topic: string): Promise<unknown> => {
     const queue = await openQueue({ brokers: [`127.0.0.1:${port}`], topic });

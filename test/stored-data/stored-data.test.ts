@@ -24,7 +24,7 @@ import { type KnownData, readData, type SentBatch, sendBatch } from './known-dat
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
 import { readLetters } from './letter-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
-import { readQueues } from './queue-data.ts';
+import { readQueues, withScheduleDefaults } from './queue-data.ts';
 import { namesRememberedTick } from './schedule-data.ts';
 import { readSchemas, registryAt } from './schema-data.ts';
 import { readShareGroups, type ShareGroupData } from './share-group-data.ts';
@@ -89,7 +89,7 @@ describe.each(levels)('version %i', (level) => {
     consumers?: ConsumerGroupData;
     shares?: ShareGroupData;
     delayed?: unknown[];
-    queues?: unknown[];
+    queues?: { schedules: object[] }[];
     keptJobs?: unknown[];
     cancelled?: unknown[];
     letters?: unknown[];
@@ -126,7 +126,7 @@ describe.each(levels)('version %i', (level) => {
     for (const batch of digested) expect(await sendBatch(cluster.kafkaPort(1), batch)).toBe(batch.offset);
     if (shares) expect((await readShareGroups(cluster.kafkaPort(1))).progress).toEqual(shares.progress);
     if (delayed) expect(await readDelayedJobs(cluster.kafkaPort(1))).toEqual(delayed);
-    if (queues) expect(await readQueues(cluster.kafkaPort(1))).toEqual(queues);
+    if (queues) expect(await readQueues(cluster.kafkaPort(1))).toEqual(withScheduleDefaults(queues));
     if (letters) expect(await readLetters(cluster.kafkaPort(1))).toEqual(letters);
     if (cancelled) expect(await readCancelledJobs(cluster.kafkaPort(1))).toEqual(cancelled);
     if (keptJobs) expect(await readKeptJobs(cluster.kafkaPort(1))).toEqual(keptJobs);
