@@ -641,8 +641,8 @@ export class ClusterSimulation {
     ];
     const stops = workloads.map((workload) => Promise.resolve(workload?.stop()));
     Promise.all(stops).catch((error: unknown) => this.#fail(error));
-    // An abandoned transaction times out after a minute on its coordinator's clock.
-    const limitMs = Math.ceil(CONVERGE_MS / Math.min(1, ...this.plan.clockRates));
+    // An abandoned transaction times out after a minute on its coordinator's clock, and some workloads read their topics.
+    const limitMs = Math.ceil(CONVERGE_MS / Math.min(1, ...this.plan.clockRates)) + this.#smallReadsMs;
     for (const [at, stopped] of stops.entries())
       await this.#settle(stopped, limitMs, `The requests to ${workloads[at]?.name}`);
     await this.#finishSessionReaders();
