@@ -23,10 +23,7 @@ export class BatchClaims {
   }
 
   add({ hash, runAtMs, windowMs, replaces, changes }: RecordClaim, index: number): void {
-    // For so few bytes, this is much faster than `Buffer.from`.
-    const bytes = new Uint8Array(hash.length);
-    for (let at = 0; at < hash.length; at++) bytes[at] = hash.charCodeAt(at);
-    this.#claims.push({ index, hash: bytes, runAtMs, windowMs, replaces, changes });
+    this.#claims.push({ index, hash: Buffer.from(hash, 'latin1'), runAtMs, windowMs, replaces, changes });
     this.#indexByHash.set(hash, index);
   }
 

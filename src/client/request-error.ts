@@ -1,5 +1,5 @@
 /** An error code from a broker, shown by its Kafka name. */
-import { ErrorCode, errorName } from '../kafka-protocol/error-codes.ts';
+import { ErrorCode, errorName, isRetriable } from '../kafka-protocol/error-codes.ts';
 
 export class RequestError extends Error {
   override name = 'RequestError';
@@ -14,6 +14,11 @@ export class RequestError extends Error {
 
 export function expectNone(subject: string, code: number, message?: string | null): void {
   if (code !== ErrorCode.NONE) throw new RequestError(subject, code, message);
+}
+
+/** Whether a broker has rejected a change for good. After any other error, its outcome is unknown. */
+export function isRejection(error: unknown): boolean {
+  return error instanceof RequestError && !isRetriable(error.code);
 }
 
 /** A `catch` handler for optional details, which a user may lack the permission to see. */

@@ -2,8 +2,7 @@
 import { type JobName, JobsById } from '../client/admin/job-ids.ts';
 import { jobIdHash } from '../client/job-id-hash.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { RequestError } from '../client/request-error.ts';
-import { isRetriable } from '../kafka-protocol/error-codes.ts';
+import { isRejection } from '../client/request-error.ts';
 import type { IdTurns } from './adding/id-turns.ts';
 import { copyOf, isA } from './adding/job-content.ts';
 import { checkId } from './adding/job-id.ts';
@@ -55,7 +54,7 @@ export function idMethods(
     const offset = target.offset ?? (await jobs.find(name));
     if (offset === undefined) return 'not-found';
     return jobs.cancel(name, offset, target.isRepeated).catch((error: Error) => {
-      if (error instanceof RequestError && !isRetriable(error.code)) throw error;
+      if (isRejection(error)) throw error;
       throw new CancelJobError(error, () => cancel(name, { offset, isRepeated: true }));
     });
   });

@@ -1,9 +1,8 @@
 /** Cancels the job that the user has seen. */
-import { isRetriable } from '../../../kafka-protocol/error-codes.ts';
 import type { CancelOutcome } from '../../../kafka-protocol/job-ids-api.ts';
 import { JobsById } from '../../admin/job-ids.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
-import { RequestError } from '../../request-error.ts';
+import { isRejection } from '../../request-error.ts';
 import { type Place, placeName } from './job.ts';
 import { type JobTarget, OutdatedJobError } from './job-by-id.ts';
 
@@ -14,7 +13,7 @@ export class UnknownOutcomeError extends Error {}
 
 export async function cancelJob(client: KafkaClient, target: JobTarget, job: Place): Promise<Cancellation> {
   const outcome = await new JobsById(client, job.topic).cancel(target, job.offset).catch((error: Error) => {
-    if (error instanceof RequestError && !isRetriable(error.code)) throw error;
+    if (isRejection(error)) throw error;
     throw new UnknownOutcomeError(`It is unknown whether job ${placeName(job)} was cancelled. ${error.message}`);
   });
   if (outcome === 'not-found') throw new OutdatedJobError(`Job ${placeName(job)} has just finished or been cancelled`);

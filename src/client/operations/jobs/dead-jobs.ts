@@ -2,8 +2,8 @@
  * Finds a group's dead jobs. They are its letters, without the duplicates and without those that are marked as
  * handled. The consumer group of `groups resend` counts too, for as long as it exists (adopt-resend-group.ts).
  */
+
 import { limitedReason } from '../../../kafka-protocol/dead-letter-headers.ts';
-import { JOB_HEADER } from '../../../kafka-protocol/job-headers.ts';
 import { JOB_EXCERPT_BYTES, JOBS_MAX, type MarkOutcome } from '../../../kafka-protocol/jobs-api.ts';
 import { LatestFailures } from '../../../kafka-protocol/latest-failures.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
@@ -20,6 +20,7 @@ import type { JobGroup } from './ask-jobs.ts';
 import { type Job, type Place, placeName } from './job.ts';
 import { type DeadJobFilter, NO_REASON } from './job-filter.ts';
 import { checkLetters, markLetters } from './mark-letters.ts';
+import { idOf } from './read-job-record.ts';
 
 const STEP_BYTES = 4 * 2 ** 20;
 
@@ -190,10 +191,6 @@ function countAsOne(...reasons: readonly string[]): boolean {
   const failures = new LatestFailures(reasons.length);
   for (const reason of reasons) failures.add({ reason, attempts: 0, dead: 0, offset: 0, timeMs: 0 });
   return failures.all.length === 1;
-}
-
-function idOf(record: LogRecord | undefined): Uint8Array | null {
-  return record?.headers.findLast(({ key }) => key === JOB_HEADER.id)?.value ?? null;
 }
 
 function deadJobOf(letter: Letter, payload: LogRecord | undefined, { topic, partition }: TopicPartition): Job {

@@ -1,11 +1,10 @@
 /** Finds the job that a cancellation or a replacement is about. */
-import { JOB_HEADER } from '../../../kafka-protocol/job-headers.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import { type JobName, JobsById, type JobWithId } from '../../admin/job-ids.ts';
 import { bufferOf } from '../../bytes-as-text.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { type Place, placeName } from './job.ts';
-import { readRecordAt } from './read-job-record.ts';
+import { idOf, readRecordAt } from './read-job-record.ts';
 
 export interface JobTarget extends JobName {
   readonly topic: string;
@@ -27,7 +26,7 @@ export class MissingJobError extends OutdatedJobError {}
 export async function targetAt(client: KafkaClient, place: Place): Promise<JobTarget> {
   const record = await readRecordAt(client, place);
   if (record === undefined) throw new Error(`Job ${placeName(place)} is no longer in its topic`);
-  const id = record.headers.findLast(({ key }) => key === JOB_HEADER.id)?.value;
+  const id = idOf(record);
   if (!id) throw new Error(`Job ${placeName(place)} has no id`);
   return { ...place, id: bufferOf(id).toString(), key: record.key };
 }

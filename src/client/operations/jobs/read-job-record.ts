@@ -1,3 +1,4 @@
+import { JOB_HEADER } from '../../../kafka-protocol/job-headers.ts';
 import type { LogRecord } from '../../../kafka-protocol/records.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import { unlessRejected } from '../../request-error.ts';
@@ -20,6 +21,10 @@ export async function readJobRecord(
     if (record !== undefined) return { place, record };
   }
   return undefined;
+}
+
+export function idOf(record: LogRecord | undefined): Uint8Array | null {
+  return record?.headers.findLast(({ key }) => key === JOB_HEADER.id)?.value ?? null;
 }
 
 export async function readRecordAt(client: KafkaClient, place: Place): Promise<LogRecord | undefined> {

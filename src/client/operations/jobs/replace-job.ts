@@ -1,5 +1,4 @@
 /** Replaces the job that the user has seen, in one step and only while it waits. */
-import { isRetriable } from '../../../kafka-protocol/error-codes.ts';
 import { runAtIn } from '../../../kafka-protocol/run-at-header.ts';
 import { BATCH_BYTES_MAX } from '../../../std/size-limits.ts';
 import { visibleTopicConfigs } from '../../configs.ts';
@@ -8,7 +7,7 @@ import { jobIdHash } from '../../job-id-hash.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import type { OutgoingRecord } from '../../outgoing-record.ts';
 import { compressionOfCopies, Producer } from '../../producer.ts';
-import { RequestError } from '../../request-error.ts';
+import { isRejection } from '../../request-error.ts';
 import { UnknownOutcomeError } from './cancel-job.ts';
 import { changeHeaders, type HeaderChange } from './change-headers.ts';
 import { type Place, placeName } from './job.ts';
@@ -53,7 +52,7 @@ export async function planReplacement(
 export async function replaceJob({ job, record, producer }: ReplacementPlan): Promise<Replacement> {
   const name = placeName(job);
   const [stored] = await producer.send([record]).catch((error: Error) => {
-    if (error instanceof RequestError && !isRetriable(error.code)) throw error;
+    if (isRejection(error)) throw error;
     throw new UnknownOutcomeError(`It is unknown whether job ${name} was replaced. ${error.message}`);
   });
   const { partition, offset, isDuplicate, followsRunningJob = false } = stored!;
