@@ -9,7 +9,7 @@ import { checkId } from './adding/job-id.ts';
 import { needs } from './permissions.ts';
 import type { CancelOptions, CancelOutcome, FoundJob, GetOptions, OpenQueue } from './queue.d.cts';
 import type { QueueCalls } from './queue-calls.ts';
-import { WITH_DATA, withRecordFields } from './record-fields.ts';
+import { RecordFields } from './record-fields.ts';
 import { unknownName } from './unknown-name.ts';
 
 export class CancelJobError extends Error {
@@ -79,10 +79,11 @@ async function getJob(jobs: JobsById, name: JobName, group: string | undefined):
   const found = await jobs.get(name, group);
   if (found === undefined) return undefined;
   const { record = { key: name.key, value: null, headers: [] }, nextMs, ...rest } = found;
-  return withRecordFields(
-    { __proto__: WITH_DATA, id: name.id, ...rest, nextAt: nextMs === undefined ? undefined : new Date(nextMs) },
-    record,
-  );
+  return Object.assign(new RecordFields(record), {
+    id: name.id,
+    ...rest,
+    nextAt: nextMs === undefined ? undefined : new Date(nextMs),
+  });
 }
 
 function nameOf(id: string, key: GetOptions['key']): JobName {

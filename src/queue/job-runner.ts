@@ -8,8 +8,8 @@ import { type OwnRetries, ownDelayMs, ownRetriesIn } from './own-retries.ts';
 import { handBack, type Lock } from './partition-locks.ts';
 import type { GroupRules } from './prepare-queue.ts';
 import type { Handler, Job, WorkerOptions } from './queue.d.cts';
-import { originOf, WITH_DATA, withRecordFields } from './record-fields.ts';
 import type { Fate } from './reporter.ts';
+import { RunningJob } from './running-job.ts';
 
 /** Handlers that block the event loop for longer are followed by a pause, for acknowledgements and renewals. */
 const TURN_MS = 50;
@@ -129,7 +129,7 @@ export class JobRunner {
     assert(!lock.hasStarted && lock.outcome === undefined, 'A job would start twice, or after its outcome');
     lock.hasStarted = true;
     const own = ownRetriesIn(record.headers);
-    const job = jobOf(this.#options, lock, record, own);
+    const job = new RunningJob(this.#options.topic, lock, record, isLastAttempt(this.#options, lock, own));
     const vacate = (): void => {
       this.#running.delete(lock);
       this.#startSoon();
@@ -185,24 +185,8 @@ function timeoutError(timeoutMs: number): Error {
   return Object.assign(new Error(`The job did not finish within timeoutMs=${timeoutMs}`), { name: 'TimeoutError' });
 }
 
-function jobOf({ topic, attempts }: WorkerOptions, lock: Lock, record: LogRecord, own: OwnRetries): Job {
-  const { partition, offset, attempt, controller } = lock;
-  const { timestamp, headers } = record;
+function isLastAttempt({ attempts }: WorkerOptions, lock: Lock, own: OwnRetries): boolean {
   // Only with a lease can a job get more attempts than its group has.
   const isGroupsLast = lock.isLastAttempt && (own.attempts === undefined || !lock.isLease);
-  const job = {
-    __proto__: WITH_DATA,
-    topic,
-    partition,
-    offset,
-    timestamp,
-    attempt,
-    isLastAttempt: isGroupsLast || (own.attempts === undefined ? attempts === 1 : attempt >= own.attempts),
-    ...(headers.length > 0 && originOf(headers)),
-    // Node creates a signal on first use, which costs more than the rest of a job.
-    get signal() {
-      return controller.signal;
-    },
-  };
-  return withRecordFields(job, record);
+  return isGroupsLast || (own.attempts === undefined ? attempts === 1 : lock.attempt >= own.attempts);
 }

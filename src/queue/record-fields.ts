@@ -1,6 +1,5 @@
 /** What a job's record says, as a handler and `get` see it. */
-import { JOB_HEADER } from '../kafka-protocol/job-headers.ts';
-import { priorityIn } from '../kafka-protocol/job-kinds.ts';
+import { type Priority, priorityIn } from '../kafka-protocol/job-kinds.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { runAtIn } from '../kafka-protocol/run-at-header.ts';
 import { messageOf } from '../std/message-of.ts';
@@ -8,33 +7,34 @@ import { RejectJobError } from './job-errors.ts';
 import type { Job, TypedJob } from './queue.d.cts';
 
 type Headers = LogRecord['headers'];
-type RecordFields = Pick<TypedJob<unknown>, 'runAt' | 'key' | 'value' | 'data' | 'priority' | 'headers'>;
 
-/** The prototype of jobs. `data` is inherited, so that printing or copying a job whose value is not JSON does not throw. */
-export const WITH_DATA = {
+export class RecordFields
+  implements Pick<TypedJob<unknown>, 'runAt' | 'key' | 'value' | 'data' | 'priority' | 'headers'>
+{
+  readonly runAt: Date | undefined;
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  readonly priority: Priority;
+  readonly headers: Job['headers'];
+
+  /** The bytes are copied, because a handler may change them and the next attempt may use the same decoded batch. */
+  constructor({ key, value, headers }: Pick<LogRecord, 'key' | 'value' | 'headers'>) {
+    const runAtMs = runAtIn(headers);
+    this.runAt = runAtMs === undefined || Number.isNaN(runAtMs) ? undefined : new Date(runAtMs);
+    this.key = key && Buffer.from(key);
+    this.value = value && Buffer.from(value);
+    this.priority = priorityIn(headers);
+    this.headers = headers.length === 0 ? {} : byName(headers);
+  }
+
+  /** It is inherited, so that printing or copying a job whose value is not JSON does not throw. */
   get data(): unknown {
-    const { value } = this as unknown as Job;
     try {
-      return Object.defineProperty(this, 'data', { value: JSON.parse(`${value}`), enumerable: true }).data;
+      return Object.defineProperty(this, 'data', { value: JSON.parse(`${this.value}`), enumerable: true }).data;
     } catch (error) {
       throw new RejectJobError(`The job's value is not JSON: ${messageOf(error)}`, { cause: error });
     }
-  },
-};
-
-/** `own` inherits from {@link WITH_DATA}. The bytes are copied, because a handler may change them and the next attempt may use the same decoded batch. */
-export function withRecordFields<Own extends { readonly __proto__: typeof WITH_DATA }>(
-  own: Own,
-  { key, value, headers }: Pick<LogRecord, 'key' | 'value' | 'headers'>,
-): Own & RecordFields {
-  const runAtMs = runAtIn(headers);
-  const job = own as Own & { -readonly [Name in keyof RecordFields]: RecordFields[Name] };
-  job.runAt = runAtMs === undefined || Number.isNaN(runAtMs) ? undefined : new Date(runAtMs);
-  job.key = key && Buffer.from(key);
-  job.value = value && Buffer.from(value);
-  job.priority = priorityIn(headers);
-  job.headers = byName(headers);
-  return job;
+  }
 }
 
 function byName(headers: Headers): Job['headers'] {
@@ -45,23 +45,7 @@ function byName(headers: Headers): Job['headers'] {
     if (Array.isArray(earlier)) earlier.push(bytes);
     else named.set(key, earlier === undefined ? bytes : [earlier, bytes]);
   }
-  return named.size === 0 ? {} : Object.fromEntries(named);
-}
-
-export function originOf(headers: Headers): Pick<Job, 'id' | 'schedule'> {
-  const id = textIn(headers, JOB_HEADER.id);
-  const schedule = textIn(headers, JOB_HEADER.schedule);
-  const previous = textIn(headers, JOB_HEADER.previousTick);
-  return {
-    ...(id !== undefined && { id }),
-    ...(schedule !== undefined && {
-      schedule: {
-        id: schedule,
-        tickAt: new Date(Number(textIn(headers, JOB_HEADER.tick))),
-        previousTickAt: previous === undefined ? undefined : new Date(Number(previous)),
-      },
-    }),
-  };
+  return Object.fromEntries(named);
 }
 
 export function textIn(headers: Headers, name: string): string | undefined {

@@ -402,10 +402,11 @@ export class SharePartition {
   ): void {
     const { offsets, source, countMax = Number.POSITIVE_INFINITY } = queue;
     const skipped = new OffsetRanges<true>();
-    const sizeMax = delivery.size + countMax;
-    for (let next = offsetMin; limit.isOpen && this.#lockRoom > 0 && delivery.size < sizeMax;) {
-      const range = this.#firstOf(queue, next);
-      if (range === undefined) break;
+    const sizeMax = delivery.size + Math.min(countMax, this.#lockRoom);
+    const [isolation, endOffset] = [isolationOf(this.host), endOffsetOf(this.host)];
+    for (let next = offsetMin; limit.isOpen && delivery.size < sizeMax;) {
+      const range = offsets.firstFrom(next);
+      if (range === undefined || range.from >= endOffset) break;
       const { from, value: deliveries } = range;
       const withheld = this.#withheld.firstIn(range);
       if (withheld?.from === from) {
@@ -413,7 +414,7 @@ export class SharePartition {
         this.#put(withheld.isCancelled ? skipped : this.#withheld.successors, withheld, true);
         continue;
       }
-      const batch = source.batchAt(from, isolationOf(this.host));
+      const batch = source.batchAt(from, isolation);
       limit.isReading = batch === 'reading';
       if (typeof batch === 'string') {
         if (source.availableFrom <= from) break;
@@ -427,7 +428,7 @@ export class SharePartition {
       const isSkipped = isGap || batch.isControl || batch.recordCount === 0;
       if (!isSkipped) {
         const bytes = delivery.has(batch) ? 0 : batch.sizeBytes;
-        const wanted = Math.min(span.to - from, this.#lockRoom, sizeMax - delivery.size);
+        const wanted = Math.min(span.to - from, sizeMax - delivery.size);
         span.to = from + limit.take(wanted, bytes, recordsMaxOf(deliveries));
         if (span.to === from) break;
         delivery.add(span, deliveries, batch, source);
@@ -467,8 +468,8 @@ export class SharePartition {
 
   /** Returns the jobs that were cancelled before their lease. */
   #end({ ranges, size }: Delivery): readonly OffsetRange[] {
-    const taken = ranges.flatMap((range) => this.#inDelivery.take(range));
-    assert(sizeOf(taken) === size, 'A delivery to a share group has ended twice');
+    const taken = ranges.reduce((sum, range) => sum + sizeOf(this.#inDelivery.take(range)), 0);
+    assert(taken === size, 'A delivery to a share group has ended twice');
     return this.#withheld.endDelivery(ranges);
   }
 
@@ -523,10 +524,11 @@ export class SharePartition {
   /** A lease stays with its delivery. */
   #didSettle(settlements: readonly Settlement[]): void {
     const ended = settlements.filter(({ outcome }) => outcome !== 'leased');
+    const unfinished = ended.filter(({ outcome }) => outcome !== 'accepted');
     this.health.noteSettled(ended);
     this.scheduler?.didSettle(ended);
     this.#load(
-      ended.flatMap(({ from, to, details }) => {
+      unfinished.flatMap(({ from, to, details }) => {
         const ranges = this.host.state.unfinished.within({ from, to });
         return details.isSuspect ? ranges.map((range) => ({ ...range, value: { ...range.value, details } })) : ranges;
       }),
@@ -548,7 +550,7 @@ export class SharePartition {
       else this.#put(this.locks, range, inherited(range.value));
     }
     // A cancelled job gets neither a retry nor a dead letter.
-    const cancelled = ranges.flatMap((range) => this.#withheld.cancelledIn(range));
+    const cancelled = this.#withheld.cancelledIn(ranges);
     void this.#finish(
       [...this.#takeRetries(cancelled), ...cancelled.flatMap((span) => this.#dead.take(span))],
       'skipped',

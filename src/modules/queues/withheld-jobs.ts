@@ -55,13 +55,15 @@ export class WithheldJobs implements ShareObserver {
   /** To be called when these jobs are no longer on their way. Returns those that must not arrive. */
   endDelivery(ranges: readonly OffsetRange[]): readonly OffsetRange[] {
     const withdrawn = new OffsetRanges<true>();
-    for (const span of ranges.flatMap((range) => this.cancelledIn(range))) withdrawn.set(span, true);
-    for (const span of ranges.flatMap((range) => this.#promised.take(range))) withdrawn.take(span);
+    for (const span of this.cancelledIn(ranges)) withdrawn.set(span, true);
+    if (this.#promised.size > 0)
+      for (const span of ranges.flatMap((range) => this.#promised.take(range))) withdrawn.take(span);
     return withdrawn.all;
   }
 
-  cancelledIn(range: OffsetRange): OffsetRange[] {
-    return this.#host.log.jobs.cancelled.offsets.within(range);
+  cancelledIn(ranges: readonly OffsetRange[]): OffsetRange[] {
+    const { offsets } = this.#host.log.jobs.cancelled;
+    return offsets.size === 0 ? [] : ranges.flatMap((range) => offsets.within(range));
   }
 
   firstIn({ from, to }: OffsetRange): Withheld | undefined {
@@ -79,6 +81,6 @@ export class WithheldJobs implements ShareObserver {
     if (log.jobs.cancelled.offsets.size === 0) return 0;
     const idle = state.unfinished.all.filter(({ value }) => value.outcome !== 'leased');
     const owed = [...idle, { from: state.nextOffset, to: endOffset }];
-    return owed.reduce((sum, range) => sum + sizeOf(this.cancelledIn(range)), state.cancelledInBlocks.size);
+    return sizeOf(this.cancelledIn(owed)) + state.cancelledInBlocks.size;
   }
 }

@@ -51,6 +51,10 @@ export class AddCall {
     return this.#error !== undefined;
   }
 
+  get hasEnded(): boolean {
+    return this.#open === 0;
+  }
+
   /** The call must be open. */
   get ended(): Promise<void> {
     this.#ended ??= Promise.withResolvers();

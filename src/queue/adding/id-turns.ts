@@ -1,5 +1,7 @@
 /** Lets `add`, `get` and `cancel` of one id take effect in the order of the calls, even if nobody awaits them. */
+
 import type { AddCall } from './add-call.ts';
+import type { OpenCalls } from './open-calls.ts';
 
 export interface IdTurn {
   /** It never rejects. */
@@ -8,17 +10,19 @@ export interface IdTurn {
 }
 
 export class IdTurns {
-  readonly #calls: ReadonlySet<AddCall>;
+  readonly #calls: OpenCalls;
   /** The end of the latest turn for each hash, and of all before it. */
   readonly #ends = new Map<string, Promise<unknown>>();
 
-  /** `calls` are those of `add` that have not ended. */
-  constructor(calls: ReadonlySet<AddCall>) {
+  constructor(calls: OpenCalls) {
     this.#calls = calls;
   }
 
   take(hash: string): IdTurn {
-    const adding = [...this.#calls].filter((call) => call.hasId(hash)).map(({ ended }) => ended);
+    const adding = this.#calls
+      .all()
+      .filter((call) => call.hasId(hash))
+      .map(({ ended }) => ended);
     const begun = Promise.all([this.#ends.get(hash), ...adding]);
     const { promise, resolve: end } = Promise.withResolvers<void>();
     const ended: Promise<unknown> = Promise.all([begun, promise]).then(

@@ -15,6 +15,7 @@ import type { NewJob, Queue, QueueOptions, StoredJob } from '../queue.d.cts';
 import { AddCall, AddJobError } from './add-call.ts';
 import { IdTurns } from './id-turns.ts';
 import { type AddTime, hasId, isDelayed, type JobRecord, recordsOf } from './job-record.ts';
+import { OpenCalls } from './open-calls.ts';
 import { prepareTopic } from './prepare-topic.ts';
 import { TopicLayout } from './topic-layout.ts';
 import { confirmDelays, confirmIds, needsOwnBrokers, problemOf, readRules, type TopicRules } from './topic-rules.ts';
@@ -44,8 +45,7 @@ export class QueueWriter {
   readonly #layout: TopicLayout;
   readonly #host: WriterHost<JobRecord>;
   readonly #writers = new Map<number, PartitionWriter<JobRecord>>();
-  /** The calls that have not ended, in order. */
-  readonly #calls = new Set<AddCall>();
+  readonly #calls = new OpenCalls();
   readonly #turns = new IdTurns(this.#calls);
   /** The latest calls, whose jobs have not been handed to the partitions yet. */
   #unplaced: AddCall[] = [];
@@ -130,23 +130,27 @@ export class QueueWriter {
       const call = new AddCall(records, (result) => {
         if (result instanceof AddJobError) reject(result);
         else resolve(isArray ? result : result[0]!);
-        if (this.#calls.delete(call)) this.#bufferBytes -= chargedBytes;
+        this.#calls.noteEnd();
+        this.#bufferBytes -= chargedBytes;
         if (this.#calls.size === 0) this.#onDrained?.();
       });
       // A call counts as half the limit at most, so that one huge array does not make the others fail.
       const chargedBytes = Math.min(call.sizeBytes, Math.ceil(this.#bufferBytesMax / 2));
-      if (this.#closed !== undefined) return call.reject(new Error('The queue is closed'));
-      if (this.#bufferBytes >= this.#bufferBytesMax) {
-        const advice = `Await earlier calls of add, or raise maxBufferBytes=${this.#bufferBytesMax}`;
-        return call.reject(new Error(`The queue's buffer is full. ${advice}`));
-      }
+      const refusal = this.#refusal();
       if (this.#calls.size === 0) this.#dropIdleConnections();
       this.#bufferBytes += chargedBytes;
-      this.#turns.hold(call, this.#host.wake);
       this.#calls.add(call);
+      if (refusal !== undefined) return call.reject(new Error(refusal));
+      this.#turns.hold(call, this.#host.wake);
       this.#unplaced.push(call);
       this.#wake();
     });
+  }
+
+  #refusal(): string | undefined {
+    if (this.#closed !== undefined) return 'The queue is closed';
+    if (this.#bufferBytes < this.#bufferBytesMax) return undefined;
+    return `The queue's buffer is full. Await earlier calls of add, or raise maxBufferBytes=${this.#bufferBytesMax}`;
   }
 
   #dropIdleConnections(): void {
@@ -236,7 +240,7 @@ export class QueueWriter {
     for (const writer of this.#writers.values()) writer.failDoubted(new Error(`Topic ${this.#host.topic} ${change}`));
     this.#idPartitions = undefined;
     this.#writers.clear();
-    this.#unplaced = [...this.#calls];
+    this.#unplaced = this.#calls.all();
     this.#rules = undefined;
     this.#topicId = this.#layout.topicId;
   }

@@ -28,7 +28,10 @@ export class IdTable {
   readonly #chunks: Buffer[] = [];
   /** Which chunks belong to a snapshot too, and must be copied before a change. */
   #isShared: boolean[] = [];
-  /** Linear probing, at most half full. A slot has a row's number plus one, or 0. */
+  /**
+   * Linear probing, at most half full. A slot has a row's number plus one, or 0. The bits that the number does not need
+   * come from the hash, so that a search seldom reads a wrong row.
+   */
   #slots = NO_SLOTS;
   readonly #factors: readonly [number, number, number];
 
@@ -54,14 +57,18 @@ export class IdTable {
 
   /** The number of the hash's row, or -1. */
   find(hash: Uint8Array): number {
-    return this.#size === 0 ? -1 : this.#slots[this.#slotOf(hash, 0)]! - 1;
+    return this.#size === 0 ? -1 : this.#rowIn(this.#slotOf(hash, 0));
+  }
+
+  offsetAt(row: number): number {
+    return this.#chunkOf(row).readDoubleBE(positionOf(row) + AT.offset);
   }
 
   at(row: number): IdRow {
     const [chunk, at] = [this.#chunkOf(row), positionOf(row)];
     const runAtMs = chunk.readUIntBE(at + AT.runAtMs, TIME_BYTES) - 1;
     return {
-      offset: chunk.readDoubleBE(at + AT.offset),
+      offset: this.offsetAt(row),
       runAtMs: runAtMs === -1 ? undefined : runAtMs,
       untilMs: chunk.readUIntBE(at + AT.untilMs, TIME_BYTES),
     };
@@ -72,9 +79,9 @@ export class IdTable {
     const slot = this.#slotOf(hash, 0);
     if (this.#slots[slot] === 0) {
       if (this.#size % CHUNK_ROWS === 0) this.#addChunk();
-      this.#slots[slot] = ++this.#size;
+      this.#slots[slot] = this.#tagOf(this.#mix(hash, 0)) | ++this.#size;
     }
-    const row = this.#slots[slot]! - 1;
+    const row = this.#rowIn(slot);
     const [chunk, at] = [this.#ownChunkOf(row), positionOf(row)];
     chunk.set(hash, at);
     chunk.writeDoubleBE(offset, at + AT.offset);
@@ -87,7 +94,7 @@ export class IdTable {
     const last = --this.#size;
     this.#clearSlot(this.#slotOfRow(row));
     if (row !== last) {
-      this.#slots[this.#slotOfRow(last)] = row + 1;
+      this.#slots[this.#slotOfRow(last)]! -= last - row;
       const from = positionOf(last);
       this.#ownChunkOf(row).set(this.#chunkOf(last).subarray(from, from + ID_ROW_BYTES), positionOf(row));
     }
@@ -115,17 +122,29 @@ export class IdTable {
   #rebuildIndex(rows = this.#size): void {
     this.#slots = rows === 0 ? NO_SLOTS : new Int32Array(Math.max(SLOTS_MIN, 2 ** Math.ceil(Math.log2(2 * rows))));
     for (let row = 0; row < this.#size; row++) {
-      let slot = this.#homeOf(this.#chunkOf(row), positionOf(row));
+      const mixed = this.#mix(this.#chunkOf(row), positionOf(row));
+      let slot = this.#homeOf(mixed);
       while (this.#slots[slot] !== 0) slot = this.#after(slot);
-      this.#slots[slot] = row + 1;
+      this.#slots[slot] = this.#tagOf(mixed) | (row + 1);
     }
   }
 
-  #homeOf(bytes: Uint8Array, at: number): number {
+  #mix(bytes: Uint8Array, at: number): number {
     const [a, b, c] = this.#factors;
-    const mixed =
-      Math.imul(a, wordAt(bytes, at)) + Math.imul(b, wordAt(bytes, at + 4)) + Math.imul(c, wordAt(bytes, at + 8));
+    return Math.imul(a, wordAt(bytes, at)) + Math.imul(b, wordAt(bytes, at + 4)) + Math.imul(c, wordAt(bytes, at + 8));
+  }
+
+  #homeOf(mixed: number): number {
     return mixed >>> (Math.clz32(this.#slots.length) + 1);
+  }
+
+  #tagOf(mixed: number): number {
+    return Math.imul(mixed, this.#slots.length);
+  }
+
+  /** It is -1 for an empty slot. */
+  #rowIn(slot: number): number {
+    return (this.#slots[slot]! & (this.#slots.length - 1)) - 1;
   }
 
   #after(slot: number): number {
@@ -138,9 +157,13 @@ export class IdTable {
 
   /** The slot that has this hash, or else the empty one where it belongs. */
   #slotOf(bytes: Uint8Array, at: number): number {
-    for (let slot = this.#homeOf(bytes, at); ; slot = this.#after(slot)) {
-      const row = this.#slots[slot]! - 1;
-      if (row === -1 || isSameHash(bytes, at, this.#chunkOf(row), positionOf(row))) return slot;
+    const mixed = this.#mix(bytes, at);
+    const tag = this.#tagOf(mixed);
+    for (let slot = this.#homeOf(mixed); ; slot = this.#after(slot)) {
+      const row = this.#rowIn(slot);
+      if (row === -1) return slot;
+      if (this.#slots[slot] === (tag | (row + 1)) && isSameHash(bytes, at, this.#chunkOf(row), positionOf(row)))
+        return slot;
     }
   }
 
@@ -150,8 +173,8 @@ export class IdTable {
     const mask = slots.length - 1;
     let gap = cleared;
     for (let slot = this.#after(gap); slots[slot] !== 0; slot = this.#after(slot)) {
-      const row = slots[slot]! - 1;
-      const home = this.#homeOf(this.#chunkOf(row), positionOf(row));
+      const row = this.#rowIn(slot);
+      const home = this.#homeOf(this.#mix(this.#chunkOf(row), positionOf(row)));
       if (((slot - home) & mask) < ((slot - gap) & mask)) continue;
       slots[gap] = slots[slot]!;
       gap = slot;

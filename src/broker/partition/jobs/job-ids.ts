@@ -102,9 +102,10 @@ export class JobIds {
   }
 
   countFree({ from, to }: OffsetRange, nowMs: number): number {
+    const { reachedTo } = this.#progress;
     let count = 0;
     for (let row = Math.min(to, this.rowCount) - 1; row >= from; row--)
-      if (!this.#isKept(this.#table.at(row), nowMs)) count++;
+      if (this.#table.offsetAt(row) < reachedTo && !this.#isKept(this.#table.at(row), nowMs)) count++;
     return count;
   }
 

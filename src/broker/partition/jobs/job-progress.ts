@@ -21,6 +21,11 @@ export class JobProgress {
     return this.#groups().values();
   }
 
+  /** No job from this offset on is finished. */
+  get reachedTo(): number {
+    return Math.max(this.#logStartOffset(), ...Array.from(this.groups, ({ nextOffset }) => nextOffset));
+  }
+
   /** A job runs while any group has a lease for it. One that only awaits its dead letter has ended. */
   stageOf(offset: number, runAtMs: number | undefined): JobStage {
     let isDead = false;

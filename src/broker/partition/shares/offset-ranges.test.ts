@@ -19,5 +19,6 @@ it('agrees with an array while it has thousands of ranges', () => {
   const expected = runs.map((run, at) => ({ ...run, to: runs[at + 1]?.from })).filter(({ value }) => value !== 0);
   expect(expected.length).toBeGreaterThan(2000);
   expect(ranges.all).toEqual(expected);
+  expect(ranges.rangeCount).toBe(expected.length);
   expect(ranges.size).toBe(model.filter(Boolean).length);
 });

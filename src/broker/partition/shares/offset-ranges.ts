@@ -5,7 +5,7 @@ export interface ValuedRange<Value> extends OffsetRange {
 }
 
 /** A change moves all later entries of its array, so many ranges are kept in several. */
-const CHUNK_RANGES_MAX = 256;
+const CHUNK_RANGES_MAX = 64;
 
 /** A map from offsets to values, in which neighbours with the same value share one entry. */
 export class OffsetRanges<Value> {
@@ -13,6 +13,7 @@ export class OffsetRanges<Value> {
   /** In ascending order. None is empty. */
   #chunks: ValuedRange<Value>[][] = [];
   #size = 0;
+  #rangeCount = 0;
   /** The chunk that was last searched for. The next offset is usually near. */
   #recent = 0;
 
@@ -26,7 +27,7 @@ export class OffsetRanges<Value> {
   }
 
   get rangeCount(): number {
-    return this.#chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    return this.#rangeCount;
   }
 
   get first(): ValuedRange<Value> | undefined {
@@ -50,7 +51,7 @@ export class OffsetRanges<Value> {
   }
 
   overlaps({ from, to }: OffsetRange): boolean {
-    return from < to && (this.#rangeFrom(from)?.from ?? to) < to;
+    return from < to && this.#size > 0 && (this.#rangeFrom(from)?.from ?? to) < to;
   }
 
   within({ from, to }: OffsetRange): ValuedRange<Value>[] {
@@ -127,6 +128,7 @@ export class OffsetRanges<Value> {
   /** Unless it `isInserted`, the range takes the place of the one at that position. */
   #put(at: number, index: number, range: ValuedRange<Value>, isInserted: boolean): void {
     const chunk = this.#chunks[at]!;
+    if (isInserted) this.#rangeCount++;
     if (!isInserted || index === chunk.length) chunk[index] = range;
     else chunk.splice(index, 0, range);
     if (chunk.length > CHUNK_RANGES_MAX) this.#chunks.splice(at + 1, 0, chunk.splice(CHUNK_RANGES_MAX / 2));
@@ -134,7 +136,9 @@ export class OffsetRanges<Value> {
 
   #remove(at: number, index: number): void {
     const chunk = this.#chunks[at]!;
+    this.#rangeCount--;
     if (chunk.length === 1) this.#chunks.splice(at, 1);
+    else if (index === 0) chunk.shift();
     else chunk.splice(index, 1);
   }
 

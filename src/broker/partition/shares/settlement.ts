@@ -7,7 +7,7 @@
  */
 import { assert } from '../../../std/assert.ts';
 import type { OffsetRange } from '../../../std/offset-range.ts';
-import { bool, compactString, int32, type Layout, struct } from '../../calls/binary.ts';
+import type { Layout } from '../../calls/binary.ts';
 
 /** Stored by position. */
 const OUTCOMES = [
@@ -52,7 +52,21 @@ export interface Settlement extends OffsetRange {
 export const NO_DETAILS: Details = { memberId: '', reason: '', delayMs: -1, isSuspect: false };
 
 const HAS_DETAILS = 0x40;
-const DETAILS = struct<Details>({ memberId: compactString, reason: compactString, delayMs: int32, isSuspect: bool });
+/** A command can have hundreds of these, for which `struct` is too slow. */
+const DETAILS: Layout<Details> = {
+  write(writer, { memberId, reason, delayMs, isSuspect }) {
+    writer.compactString(memberId);
+    writer.compactString(reason);
+    writer.int32(delayMs);
+    writer.bool(isSuspect);
+  },
+  read: (reader) => ({
+    memberId: reader.compactString(),
+    reason: reader.compactString(),
+    delayMs: reader.int32(),
+    isSuspect: reader.bool(),
+  }),
+};
 
 export const settlement: Layout<Settlement> = {
   write(writer, { from, to, outcome, deliveries, details }) {
