@@ -42,7 +42,7 @@ export class BatchClaims {
   /** Undefined without ids. */
   encode(): Uint8Array | undefined {
     if (this.#placed.length === 0) return undefined;
-    const hashes = new Uint8Array(Buffer.from(this.#placed.map(({ claim }) => claim.hash).join(''), 'latin1'));
+    const hashes = Buffer.from(this.#placed.map(({ claim }) => claim.hash).join(''), 'latin1');
     return encodeIdClaims(
       this.#placed.map(({ index, claim: { runAtMs, windowMs, replaces, changes } }, at) => {
         const hash = hashes.subarray(at * ID_HASH_BYTES, (at + 1) * ID_HASH_BYTES);

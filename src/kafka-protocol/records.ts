@@ -1,4 +1,5 @@
 /** Reads and writes records as objects. The broker's produce and fetch paths do not use this. */
+import { entryOf } from '../std/entry-of.ts';
 import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
 import { decompress } from './compression.ts';
 import { ProtocolError } from './protocol-error.ts';
@@ -110,7 +111,11 @@ export function encodeRecordBatch(records: readonly NewRecord[], options: BatchO
   let maxTimestamp = baseTimestamp;
   for (const { timestamp } of records) if (timestamp > maxTimestamp) maxTimestamp = timestamp;
 
-  const bodies = records.map((record, index) => new RecordLayout(record, record.timestamp - baseTimestamp, index));
+  const names = new Map<string, Uint8Array>();
+  const encodeName = (name: string): Uint8Array => entryOf(names, name, () => Buffer.from(name));
+  const bodies = records.map(
+    (record, index) => new RecordLayout(record, record.timestamp - baseTimestamp, index, encodeName),
+  );
   let recordBytes = 0;
   for (const body of bodies) recordBytes += body.sizeBytes;
   let batch: Uint8Array = Buffer.allocUnsafe(RECORD_BATCH_HEADER_BYTES + recordBytes);
@@ -160,13 +165,18 @@ class RecordLayout {
   readonly #timestampDelta: number;
   readonly #offsetDelta: number;
 
-  constructor(record: NewRecord, timestampDelta: number, offsetDelta: number) {
+  constructor(
+    record: NewRecord,
+    timestampDelta: number,
+    offsetDelta: number,
+    encodeName: (name: string) => Uint8Array,
+  ) {
     this.#key = record.key ?? null;
     this.#value = record.value ?? null;
     const { headers = [] } = record;
     this.#encodedHeaders = headers instanceof Uint8Array ? headers : undefined;
     this.#headers =
-      headers instanceof Uint8Array ? [] : headers.map(({ key, value }) => ({ key: Buffer.from(key, 'utf8'), value }));
+      headers instanceof Uint8Array ? [] : headers.map(({ key, value }) => ({ key: encodeName(key), value }));
     this.#timestampDelta = timestampDelta;
     this.#offsetDelta = offsetDelta;
     let body = 1 + varlongBytes(timestampDelta) + varlongBytes(offsetDelta);
