@@ -3,7 +3,7 @@ import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode, errorName } from '../kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { updateFeaturesApi } from '../kafka-protocol/messages/update-features.ts';
-import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
+import { FLOOR_LEVEL, HIGHEST_FEATURE_LEVEL, LEVEL, needsLevel } from '../std/feature-level.ts';
 import type { KafkaClient } from './kafka-client.ts';
 
 const FEATURE = 'flotilla.level';
@@ -37,6 +37,16 @@ export function describeRaise({ before, now, refusal }: FeatureLevels): string {
   if (now > before) return `The feature level was raised to ${now}: older versions can no longer open this data`;
   if (now >= HIGHEST_FEATURE_LEVEL) return `The feature level is ${now}, the highest that the brokers support`;
   return `The feature level stays at ${now}, because a broker runs an older version. For level ${HIGHEST_FEATURE_LEVEL}, upgrade all brokers first`;
+}
+
+/** Why a cluster at this level would not obey a field of a job, if it would not. */
+export function whyIgnored(field: 'id' | 'priority' | 'replace', level: number): string | undefined {
+  if (level < FLOOR_LEVEL)
+    return `This cluster would ignore the ${field === 'priority' ? field : 'id'}, which needs ${OWN_BROKERS}`;
+  if (field === 'priority' && level < LEVEL.jobKinds) return needsLevel('A priority', LEVEL.jobKinds, level);
+  if (field === 'replace' && level < LEVEL.cancelledJobs)
+    return needsLevel('Replacing a job', LEVEL.cancelledJobs, level);
+  return undefined;
 }
 
 /** Both are 1 for a broker that is not Flotilla. */

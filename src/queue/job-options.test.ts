@@ -122,7 +122,8 @@ test('a schedule can have a priority, and can run between two ticks without a ga
   const queue = await open('manual');
   const jobs: Job[] = [];
   const { nextAt } = await queue.setSchedule({ id: 'report', everyMs: HOUR_MS, data: { a: 1 }, priority: 'high' });
-  for (const _ of [1, 2]) expect(await runSchedule(client(), 'manual', 'report')).toMatchObject({ lastOffset: 0 });
+  for (const isAdded of [true, false])
+    expect(await runSchedule(client(), 'manual', 'report')).toMatchObject({ offset: 0, isAdded });
   await work('manual', {}, (job) => jobs.push(job));
   await until(() => jobs.length === 1);
   expect(await queue.schedules()).toMatchObject([{ nextAt, lastAt: jobs[0]!.schedule!.tickAt }]);

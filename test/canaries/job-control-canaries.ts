@@ -103,7 +103,7 @@ export const JOB_CONTROL_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'cancelledInBackoff',
     file: `${QUEUES}/share-partition.ts`,
-    find: 'const cancelled = ranges.flatMap((range) => this.#withheld.cancelledIn(range));',
+    find: 'const cancelled = this.#withheld.cancelledIn(ranges);',
     replace: 'const cancelled: OffsetRange[] = [];',
   },
   {

@@ -3,6 +3,7 @@
 import { type CompressionName, compressorOf } from '../../client/compressor.ts';
 import { visibleTopicConfigs } from '../../client/configs.ts';
 import { expectDelays } from '../../client/expect-delays.ts';
+import { readFeatureLevel, whyIgnored } from '../../client/feature-level.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { Producer } from '../../client/producer.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
@@ -13,7 +14,6 @@ import { sizeText } from '../../std/size-text.ts';
 import { hint, printError } from '../terminal.ts';
 import { checkRunAt } from './check-run-at.ts';
 import { checkTimestamps } from './check-timestamps.ts';
-import { expectPriorities } from './expect-priorities.ts';
 import { failWith } from './fail-with.ts';
 import { ENCODING_ADVICE, type InputFormat, type InputRecord, inputRecords } from './input/input-records.ts';
 import { mapLines } from './input/map-lines.ts';
@@ -58,7 +58,8 @@ export async function produceInput(client: KafkaClient, options: Production): Pr
     const job = { client, producer: await Producer.open(client, topic, compression), input, options, encode };
     const delayMs = runAt === undefined ? delay : runAt - client.clock.wallMs();
     if (delayMs !== undefined) await expectDelays(client, topic, delayMs);
-    if (priority !== 'normal') await expectPriorities(client);
+    const problem = priority !== 'normal' && whyIgnored('priority', (await readFeatureLevel(client)).before);
+    if (problem) throw new Error(problem);
     if (input.bytes !== undefined) await check(job);
     await write(job, tally);
     return tally;

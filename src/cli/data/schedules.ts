@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { removeSchedule } from '../../client/admin/schedules.ts';
+import { removeSchedule, runSchedule } from '../../client/admin/schedules.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import { describeRun, runScheduleNow } from '../../client/operations/run-schedule-now.ts';
+import { describeRun } from '../../client/operations/describe-run.ts';
 import { repetitionOf, type ScheduleRow, scheduleRows } from '../../client/operations/schedule-rows.ts';
 import { partitionsOf } from '../../client/topic-partition.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
@@ -31,7 +31,7 @@ export function addScheduleCommands(program: Command): void {
     .action((topic: string, id: string, options: ConnectionOptions & { json: boolean }) =>
       withClient(options, async (client) => {
         await partitionsOf(client, topic);
-        const run = await runScheduleNow(client, topic, id);
+        const run = await runSchedule(client, topic, id);
         if (run === undefined) throw noSuchSchedule(topic, id);
         print(options.json ? JSON.stringify({ id, ...run }) : `${describeRun(run)}.`);
       }),

@@ -13,6 +13,15 @@ type Response = DecodedResponseOf<typeof schedulesApi>;
 export type Definition = NonNullable<Request['definition']>;
 export type StoredSchedule = Response['schedules'][number];
 
+/** The place is that of the schedule's last job. */
+export interface ScheduleRun {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** False if an earlier job has not started yet. */
+  readonly isAdded: boolean;
+}
+
 const NO_DEFINITION: Definition = { everyMs: 0, cron: '', timeZone: '', value: null, headers: [] };
 
 export async function setSchedule(
@@ -41,12 +50,14 @@ export async function removeSchedule(client: KafkaClient, topic: string, id: str
 }
 
 /** Adds the schedule's job now, unless its last one still waits. Undefined if there is no such schedule. */
-export async function runSchedule(client: KafkaClient, topic: string, id: string): Promise<StoredSchedule | undefined> {
+export async function runSchedule(client: KafkaClient, topic: string, id: string): Promise<ScheduleRun | undefined> {
   const known = (await listSchedules(client, topic)).find((each) => each.id === id);
   if (known === undefined) return undefined;
   const { lastOffset } = known;
   const response = await ask(client, { topic, action: SCHEDULE_ACTION.run, id, definition: NO_DEFINITION, lastOffset });
-  return response.errorCode === ErrorCode.RESOURCE_NOT_FOUND ? undefined : schedulesIn(response, topic)[0];
+  if (response.errorCode === ErrorCode.RESOURCE_NOT_FOUND) return undefined;
+  const offset = schedulesIn(response, topic)[0]!.lastOffset;
+  return { topic, partition: 0, offset, isAdded: offset !== lastOffset };
 }
 
 async function ask(client: KafkaClient, body: Request): Promise<Response> {

@@ -2,11 +2,10 @@
 
 import { configsAt } from '../../client/configs.ts';
 import { alterCommand, DELAY_MAX, DELAYS, whyNoDelays } from '../../client/expect-delays.ts';
-import { featureLevelsIn, OWN_BROKERS, SOFTWARE } from '../../client/feature-level.ts';
+import { featureLevelsIn, SOFTWARE, whyIgnored } from '../../client/feature-level.ts';
 import type { Endpoint, KafkaClient } from '../../client/kafka-client.ts';
 import { fitsAlone } from '../../client/producer.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
-import { FLOOR_LEVEL, LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { DENIED, hasCode } from '../permissions.ts';
 import { hasId, type JobRecord } from './job-record.ts';
 
@@ -49,23 +48,18 @@ export async function confirmDelays(client: KafkaClient, leader: Endpoint, topic
 
 /** A leader that does not know job ids would skip them in the request, and store the jobs. */
 export async function confirmIds(client: KafkaClient, leader: Endpoint): Promise<void> {
-  if ((await levelsAt(client, leader)).before < FLOOR_LEVEL) throw new Error(ignored('id'));
+  const problem = whyIgnored('id', (await levelsAt(client, leader)).before);
+  if (problem !== undefined) throw new Error(problem);
 }
 
 export function needsOwnBrokers(record: JobRecord): boolean {
   return hasId(record) || record.hasPriority;
 }
 
-function ignored(field: string): string {
-  return `This cluster would ignore the ${field}, which needs ${OWN_BROKERS}`;
-}
-
 function levelProblem({ claim, hasPriority }: JobRecord, level: number | undefined): string | undefined {
   if (level === undefined) return 'The cluster has not been asked for its feature level';
-  if (level < FLOOR_LEVEL) return ignored(claim === undefined ? 'priority' : 'id');
-  if (hasPriority && level < LEVEL.jobKinds) return needsLevel('A priority', LEVEL.jobKinds, level);
-  if (claim?.replaces && level < LEVEL.cancelledJobs) return needsLevel('Replacing a job', LEVEL.cancelledJobs, level);
-  return undefined;
+  const problem = claim && whyIgnored(claim.replaces ? 'replace' : 'id', level);
+  return problem ?? (hasPriority ? whyIgnored('priority', level) : undefined);
 }
 
 async function levelsAt(client: KafkaClient, broker: Endpoint): Promise<ReturnType<typeof featureLevelsIn>> {
