@@ -8,8 +8,13 @@ import type { KafkaClient } from './kafka-client.ts';
 
 const FEATURE = 'flotilla.level';
 /** The brokers that serve Flotilla's own requests as this version sends them. */
-export const OWN_BROKERS = `Flotilla at feature level ${FLOOR_LEVEL} or higher`;
+export const OWN_BROKERS = brokersAt(FLOOR_LEVEL);
 export const SOFTWARE = { clientSoftwareName: 'flotilla', clientSoftwareVersion: '1' };
+const JOB_FIELDS = {
+  id: ['An id', FLOOR_LEVEL],
+  priority: ['A priority', LEVEL.jobKinds],
+  replace: ['Replacing a job', LEVEL.cancelledJobs],
+} as const;
 
 export interface FeatureLevels {
   readonly before: number;
@@ -39,14 +44,22 @@ export function describeRaise({ before, now, refusal }: FeatureLevels): string {
   return `The feature level stays at ${now}, because a broker runs an older version. For level ${HIGHEST_FEATURE_LEVEL}, upgrade all brokers first`;
 }
 
+function brokersAt(level: number): string {
+  return `Flotilla at feature level ${level} or higher`;
+}
+
+/** Why a cluster at this level lacks a capability, if it does. */
+export function whyLacking(capability: string, needed: number, level: number): string | undefined {
+  if (level >= needed) return undefined;
+  return level < FLOOR_LEVEL ? `${capability} needs ${brokersAt(needed)}` : needsLevel(capability, needed, level);
+}
+
 /** Why a cluster at this level would not obey a field of a job, if it would not. */
-export function whyIgnored(field: 'id' | 'priority' | 'replace', level: number): string | undefined {
+export function whyIgnored(field: keyof typeof JOB_FIELDS, level: number): string | undefined {
+  const [capability, needed] = JOB_FIELDS[field];
   if (level < FLOOR_LEVEL)
-    return `This cluster would ignore the ${field === 'priority' ? field : 'id'}, which needs ${OWN_BROKERS}`;
-  if (field === 'priority' && level < LEVEL.jobKinds) return needsLevel('A priority', LEVEL.jobKinds, level);
-  if (field === 'replace' && level < LEVEL.cancelledJobs)
-    return needsLevel('Replacing a job', LEVEL.cancelledJobs, level);
-  return undefined;
+    return `This cluster would ignore the ${field === 'replace' ? 'id' : field}, which needs ${brokersAt(needed)}`;
+  return whyLacking(capability, needed, level);
 }
 
 /** Both are 1 for a broker that is not Flotilla. */

@@ -11,9 +11,9 @@ import type { VersionRange } from '../kafka-protocol/schema.ts';
 import type { Clock, Random, TimerHandle, Timers } from '../std/environment.ts';
 import type { Socket } from '../std/network.ts';
 import { sleep } from '../std/sleep.ts';
-import { Connection, isConnectionRefused } from './connection.ts';
+import { Connection, isConnectionRefused, TIMED_OUT } from './connection.ts';
 import { type Credentials, logIn } from './log-in.ts';
-import { RequestError } from './request-error.ts';
+import { expectGranted, RequestError } from './request-error.ts';
 
 export interface Endpoint {
   readonly host: string;
@@ -65,6 +65,8 @@ export interface ClientRequest<A extends AnyApi> {
   readonly maxVersion?: number;
   /** How long the broker may hold the request, in addition to the timeout. */
   readonly waitMs?: number;
+  /** For a request that is safe to repeat: a silent broker is given up after this time, which doubles with each timeout. */
+  readonly firstAttemptMs?: number;
   /** A carrier must not merge it with requests about other topics, which could delay it. */
   readonly isUrgent?: boolean;
   readonly codeOf?: (response: DecodedResponseOf<A>) => number | undefined;
@@ -176,9 +178,7 @@ export class KafkaClient {
         maxVersion: 3,
         codeOf: ({ errorCode }) => errorCode,
       });
-      if (found.errorCode !== ErrorCode.NONE) {
-        throw new RequestError(`Coordinator of group ${group}`, found.errorCode, found.errorMessage);
-      }
+      expectGranted(`Coordinator of group ${group}`, 'Describe on the group', found.errorCode, found.errorMessage);
       return found;
     });
   }
@@ -264,6 +264,7 @@ export class KafkaClient {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     let problem = 'the responsible broker is unknown or offline';
     let cause: unknown;
+    let attemptMs = question.firstAttemptMs ?? Number.POSITIVE_INFINITY;
     for (let attempt = 0; ; attempt++) {
       this.#expectOpen();
       const leftMs = deadlineMs - clock.monotonicMs();
@@ -271,7 +272,7 @@ export class KafkaClient {
       try {
         const endpoint = await find(attempt);
         if (endpoint !== undefined) {
-          const response = await this.askOnce(endpoint, question, Math.max(1, leftMs));
+          const response = await this.askOnce(endpoint, question, Math.max(1, Math.min(leftMs, attemptMs)));
           const code = question.codeOf?.(response) ?? ErrorCode.NONE;
           if (!isRetriable(code) || isLast) return response;
           problem = errorName(code);
@@ -279,6 +280,7 @@ export class KafkaClient {
         }
       } catch (error) {
         if (isFinalError(error)) throw error;
+        if (error === TIMED_OUT) attemptMs *= 2;
         // The last attempt has so little time that its failure would hide the real cause.
         if (!isLast || attempt === 0) {
           problem = (error as Error).message;

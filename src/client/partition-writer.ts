@@ -11,7 +11,7 @@ import { addressOf, type Endpoint, isFinalError, type KafkaClient } from './kafk
 import { type OutgoingRecord, sizeOf } from './outgoing-record.ts';
 import { type BatchHeader, NOT_STORED, type OutboxBatch, PartitionOutbox } from './partition-outbox.ts';
 import { IDENTITY_REQUEST, type Identity, type PartitionBatch, type ProduceResponse } from './produce-requests.ts';
-import { expectNone, RequestError } from './request-error.ts';
+import { expectGranted, RequestError } from './request-error.ts';
 import type { Route, Routes } from './routes.ts';
 import { nameOf } from './topic-partition.ts';
 
@@ -140,7 +140,7 @@ export class PartitionWriter<R extends OutgoingRecord> {
   #identify(route: Route): void {
     const asked = this.#host.client.askOnce(route.leader, IDENTITY_REQUEST, this.#attemptMs);
     this.#await(route, asked, ({ errorCode, producerId, producerEpoch }) => {
-      expectNone(`A producer of ${this.name}`, errorCode);
+      expectGranted(`A producer of ${this.name}`, 'Write on the topic', errorCode);
       this.#outbox.identity = { producerId, producerEpoch };
     });
   }
@@ -186,7 +186,7 @@ export class PartitionWriter<R extends OutgoingRecord> {
         const own = responses[0]?.partitionResponses.find(({ index }) => index === this.partition);
         if (own === undefined) throw new Error(`The response of ${addressOf(route.leader)} omits ${this.name}`);
         if (batch.jobIds === undefined || !FENCED.includes(own.errorCode))
-          expectNone(this.name, own.errorCode, own.errorMessage);
+          expectGranted(this.name, 'Write on the topic', own.errorCode, own.errorMessage);
         return own;
       } catch (error) {
         if (error instanceof RequestError ? NOT_STORED.includes(error.code) : isConnectionRefused(error))

@@ -26,7 +26,7 @@ import {
   type ProduceResponse,
   produceRequest,
 } from './produce-requests.ts';
-import { expectNone, RequestError } from './request-error.ts';
+import { expectGranted, RequestError } from './request-error.ts';
 import { type Route, Routes } from './routes.ts';
 import { noSuchPartition, partitionsOf } from './topic-partition.ts';
 
@@ -103,7 +103,7 @@ export class Producer {
   static async open(client: KafkaClient, topic: string, compression?: Compressor): Promise<Producer> {
     const partitions = await partitionsOf(client, topic);
     const { errorCode, producerId, producerEpoch } = await client.ask(IDENTITY_REQUEST);
-    expectNone(`A producer of topic ${topic}`, errorCode);
+    expectGranted(`A producer of topic ${topic}`, 'Write on the topic', errorCode);
     return new Producer(client, topic, partitions.length, { producerId, producerEpoch }, compression);
   }
 

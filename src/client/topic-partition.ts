@@ -1,6 +1,6 @@
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import type { KafkaClient } from './kafka-client.ts';
-import { expectNone, RequestError } from './request-error.ts';
+import { expectGranted, RequestError } from './request-error.ts';
 
 export interface TopicPartition {
   readonly topic: string;
@@ -40,7 +40,7 @@ export async function partitionsOf(
   if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
     throw new RequestError(`Topic ${topic} does not exist`, errorCode);
   }
-  expectNone(`Topic ${topic}`, errorCode);
+  expectGranted(`Topic ${topic}`, 'Describe, Read or Write on the topic', errorCode);
   const missing = only?.find((partition) => partition >= partitions.length);
   if (missing !== undefined) throw noSuchPartition({ topic, partition: missing }, partitions.length);
   return [...new Set(only ?? partitions.keys())].map((partition) => ({ topic, partition }));

@@ -56,6 +56,10 @@ export const jobIdsApi = defineApi({
     attempts: int32('0+', { default: -1 }),
     /** When the job or its next attempt is due. */
     nextMs: int64('0+', { default: -1 }),
+    /** The offset of the started job that this one waits for. */
+    predecessor: int64('0+', { default: -1 }),
+    /** Such a job is found while its last attempt runs. */
+    isCancelled: bool('0+', { default: false }),
     /** A batch of the job's record alone, unless that is deleted. */
     batch: bytes('0+', { nullable: '0+', default: null }),
     cancelledCount: int64('0+', { default: 0 }),

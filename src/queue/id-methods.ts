@@ -78,10 +78,13 @@ export function idMethods(
 async function getJob(jobs: JobsById, name: JobName, group: string | undefined): Promise<FoundJob | undefined> {
   const found = await jobs.get(name, group);
   if (found === undefined) return undefined;
-  const { record = { key: name.key, value: null, headers: [] }, nextMs, ...rest } = found;
+  const { record = { key: name.key, value: null, headers: [] }, nextMs, partition, offset, state, attempts } = found;
   return Object.assign(new RecordFields(record), {
     id: name.id,
-    ...rest,
+    partition,
+    offset,
+    state,
+    attempts,
     nextAt: nextMs === undefined ? undefined : new Date(nextMs),
   });
 }

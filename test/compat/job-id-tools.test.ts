@@ -58,6 +58,8 @@ test('a waiting job is shown before any worker, and only the job that was shown 
   for (const verb of ['cancel', 'replace --now'])
     await expect(flotilla(`jobs ${verb} ${name} --offset 0 --execute`)).rejects.toThrow('belongs to job mail-0@1');
   expect(await json(`jobs cancel ${name} --offset 1 --execute`)).toMatchObject({ outcome: 'cancelled', isDone: true });
+  await expect(flotilla(`jobs cancel ${name} --offset 1 --execute`)).rejects.toThrow('1 is cancelled already');
+  await expect(flotilla('jobs cancel mail mail-0@1')).rejects.toThrow('not its name');
   await queue.add({ value: 'last' });
   await work();
   await expect.poll(() => ran, SOON).toEqual(['last']);
@@ -87,7 +89,7 @@ test("a replacement keeps what is not given, also the id's window", async () => 
   await replace('--now --offset 2 --execute');
   await work();
   await expect.poll(async () => (await get())?.state, SOON).toBe('finished');
-  await expect(replace('--now --offset 3 --execute')).rejects.toThrow('has finished. Nothing was changed');
+  await expect(replace('--now --offset 3 --execute')).rejects.toThrow('is dead or has finished. Nothing was changed');
   expect(ran).toEqual(['new']);
 });
 
@@ -113,6 +115,9 @@ test('a successor can be replaced, and a job in a backoff keeps its time', async
   await expect.poll(async () => (await queue.get('busy'))?.state, SOON).toBe('retrying');
   const { nextAt } = (await queue.get('busy'))!;
   await queue.add({ id: 'slow', value: 'successor' });
+  for (const words of ['cancel chains slow', 'replace chains slow --now'])
+    expect(await flotilla(`jobs ${words}`)).toMatch(/Waits for +chains-0@0.*also cancels job chains-0@0/s);
+  await expect(flotilla('jobs cancel chains slow --offset 0 --execute')).rejects.toThrow('chains-0@2 cancels both');
   expect(await flotilla('jobs replace chains slow --value changed --offset 2 --execute')).toContain(
     'waits for a running',
   );
@@ -120,6 +125,28 @@ test('a successor can be replaced, and a job in a backoff keeps its time', async
   expect((await queue.get('busy'))!.nextAt!.getTime()).toBeCloseTo(nextAt!.getTime(), -3);
   endSlow();
   await expect.poll(() => ran.toSorted(), SOON).toEqual(['busy', 'changed', 'slow']);
+});
+
+test('a running job that is cancelled is shown as such', async () => {
+  const { queue, work, ran } = await open('stops');
+  await queue.add({ id: 'slow', value: 'slow' });
+  await work();
+  await expect.poll(() => ran, SOON).toEqual(['slow']);
+  await flotilla('jobs cancel stops slow --offset 0 --execute');
+  expect(await flotilla('jobs get stops slow')).toContain('running, and cancelled');
+  await expect(flotilla('jobs cancel stops slow')).rejects.toThrow('cancelled already');
+});
+
+test('a job with a binary key is found, and a dry run points out a past time and broken JSON', async () => {
+  const { queue } = await open('bytes');
+  await queue.add({ id: 'a', key: Buffer.of(0, 255), data: { a: 1 } });
+  const replace = 'jobs replace bytes a --key-hex 0x00ff';
+  expect(await flotilla(`${replace} --run-at 2020-01-01T00:00Z --value {a:2`)).toMatch(/has passed.*new one is not/s);
+  expect(await flotilla(`${replace} --now --value {}`)).not.toMatch(/has passed|is not/);
+  expect(await json(`${replace} --priority low --offset 0 --execute`)).toMatchObject({
+    replacement: { offset: 1, priority: 'low' },
+  });
+  await expect(flotilla(`${replace} --now --offset 0`)).rejects.toThrow('jobs get bytes a --key-hex 00ff');
 });
 
 test('a job stays if the topic rejects its replacement', async () => {

@@ -1,8 +1,12 @@
 /** Schedules in the command line, the metrics, doctor and the authorizer. The simulation has the faults. */
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { withClient } from '../../src/cli/connection-options.ts';
+import { setTimeout } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { createClient, parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
+import { runSchedule } from '../../src/client/admin/schedules.ts';
+import { TIMED_OUT } from '../../src/client/connection.ts';
 import { OPERATION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
 import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
+import { SCHEDULE_ACTION } from '../../src/kafka-protocol/schedules-api.ts';
 import { openQueue } from '../../src/queue/queue.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
@@ -25,6 +29,12 @@ async function open(topic: string) {
 }
 
 const flotilla = async (...words: string[]) => (await runFlotilla(cluster, ...words)).output;
+const allow = (topic: string, operation: number) =>
+  withClient({ bootstrapServer: [{ host: '127.0.0.1', port: cluster.kafkaPort(1) }], timeout: 30 }, (client) => {
+    const resource = { resourceType: RESOURCE_TYPE.topic, resourceName: topic, resourcePatternType: 3 };
+    const creations = [{ ...resource, principal: 'User:ANONYMOUS', host: '*', operation, permissionType: 3 }];
+    return client.ask({ api: createAclsApi, body: { creations } });
+  });
 
 test('an operator sees schedules and their ticks, and deletes them', async () => {
   const queue = await open('reports');
@@ -78,18 +88,50 @@ test('a topic rejects schedules beyond its limit, keeps the others, and doctor s
 test('listing schedules needs Read or Write, and changing them needs Write', async () => {
   const queue = await open('guarded');
   const schedule = { id: 'a', cron: '@daily' };
-  const allow = (operation: number) =>
-    withClient({ bootstrapServer: [{ host: '127.0.0.1', port: cluster.kafkaPort(1) }], timeout: 30 }, (client) => {
-      const resource = { resourceType: RESOURCE_TYPE.topic, resourceName: 'guarded', resourcePatternType: 3 };
-      const creations = [{ ...resource, principal: 'User:ANONYMOUS', host: '*', operation, permissionType: 3 }];
-      return client.ask({ api: createAclsApi, body: { creations } });
-    });
-  await allow(OPERATION.describe);
+  await allow('guarded', OPERATION.describe);
   await expect(queue.schedules()).rejects.toThrow('needs the permission Write on topic guarded');
-  await allow(OPERATION.read);
+  await allow('guarded', OPERATION.read);
   expect(await queue.schedules()).toEqual([]);
   await expect(queue.setSchedule(schedule)).rejects.toThrow('needs the permission Write on topic guarded');
   await expect(queue.removeSchedule('a')).rejects.toThrow('needs the permission Write on topic guarded');
-  await allow(OPERATION.write);
+  await allow('guarded', OPERATION.write);
   expect(await queue.setSchedule(schedule)).toMatchObject({ ...schedule, timeZone: 'UTC' });
+});
+
+test('a run whose response is lost adds one job, and says if that remains unknown', async () => {
+  const queue = await open('lost');
+  for (const id of ['once', 'always']) await queue.setSchedule({ id, cron: '@yearly' });
+  const client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrap.join()), timeout: 3 });
+  onTestFinished(() => client.close());
+  const askOnce = client.askOnce.bind(client);
+  let losses = 1;
+  vi.spyOn(client, 'askOnce').mockImplementation(async (endpoint, question, timeoutMs) => {
+    const response = await askOnce(endpoint, question, timeoutMs);
+    if ((question.body as { action?: number }).action !== SCHEDULE_ACTION.run || losses-- <= 0) return response;
+    await setTimeout(timeoutMs);
+    throw TIMED_OUT;
+  });
+  expect(await runSchedule(client, 'lost', 'once')).toMatchObject({ offset: 0, isAdded: true });
+  losses = Infinity;
+  await expect(runSchedule(client, 'lost', 'always')).rejects.toThrow(
+    /^It is unknown whether a job was added.*schedules list lost/,
+  );
+  expect(await queue.add({ value: 'next' })).toMatchObject({ offset: 2 });
+});
+
+test.each([
+  [
+    'read',
+    'Write',
+    ['jobs cancel $ a --offset 0 --execute', 'jobs replace $ a --now --offset 0 --execute', 'schedules run $ s'],
+  ],
+  ['write', 'Read', ['jobs get $ a', 'jobs cancel $ a']],
+] as const)('with only %s, the commands name the permission %s', async (granted, missing, lines) => {
+  const topic = `only-${granted}`;
+  const queue = await open(topic);
+  await queue.add({ id: 'a', value: 'a' });
+  await queue.setSchedule({ id: 's', cron: '@yearly' });
+  await allow(topic, OPERATION[granted]);
+  for (const line of lines)
+    await expect(flotilla(...line.replace('$', topic).split(' '))).rejects.toThrow(`It needs ${missing} on the topic`);
 });

@@ -10,15 +10,15 @@ import {
 } from '../../kafka-protocol/job-ids-api.ts';
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../kafka-protocol/records.ts';
-import { FLOOR_LEVEL, LEVEL, needsLevel } from '../../std/feature-level.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { messageOf } from '../../std/message-of.ts';
 import type { OffsetRange } from '../../std/offset-range.ts';
 import { isConnectionRefused } from '../connection.ts';
-import { OWN_BROKERS, readFeatureLevel } from '../feature-level.ts';
+import { readFeatureLevel, whyLacking } from '../feature-level.ts';
 import { jobIdHash } from '../job-id-hash.ts';
 import { type Endpoint, isFinalError, type KafkaClient, NoResponseError } from '../kafka-client.ts';
 import { partitionForKey } from '../partition-for-key.ts';
-import { expectNone, RequestError } from '../request-error.ts';
+import { expectGranted, expectNone, RequestError } from '../request-error.ts';
 
 /** After this time, the leader is looked up again. It doubles with each attempt. */
 const FIRST_ATTEMPT_MS = 2000;
@@ -36,6 +36,10 @@ export interface JobWithId {
   readonly attempts: number | undefined;
   /** When the job or its next attempt is due, if that is ahead. */
   readonly nextMs: number | undefined;
+  /** The offset of the started job with the same id that this one waits for. */
+  readonly predecessor: number | undefined;
+  /** Its running attempt is then the last. */
+  readonly isCancelled: boolean;
   /** Undefined if retention has deleted it. */
   readonly record: LogRecord | undefined;
 }
@@ -72,11 +76,21 @@ export class JobsById {
 
   /** Without a group, the state is that in the group that has got furthest. */
   async get(name: JobName, groupId = ''): Promise<JobWithId | undefined> {
-    const { partition, offset, state, attempts, nextMs, batch } = await this.#ask(name, { action: 'get', groupId });
+    const found = await this.#ask(name, { action: 'get', groupId });
+    const { partition, offset, state, attempts, nextMs, predecessor, isCancelled, batch } = found;
     if (offset === -1) return undefined;
     const known = (number: number): number | undefined => (number < 0 ? undefined : number);
     const record = batch === null ? undefined : readRecords(RecordBatch.at(batch)!)[0];
-    return { partition, offset, state: state as FoundState, attempts: known(attempts), nextMs: known(nextMs), record };
+    return {
+      partition,
+      offset,
+      state: state as FoundState,
+      attempts: known(attempts),
+      nextMs: known(nextMs),
+      predecessor: known(predecessor),
+      isCancelled,
+      record,
+    };
   }
 
   /** The offset of the job that has the id. */
@@ -88,6 +102,11 @@ export class JobsById {
   /** It cancels no job at another offset. Only if it `isRepeated` does it report a cancellation from before the call. */
   async cancel(name: JobName, offset: number, isRepeated = false): Promise<CancelOutcome> {
     return (await this.#ask(name, { action: 'cancel', offset, isRepeated })).state as CancelOutcome;
+  }
+
+  /** Whether the job at this offset of the id's partition is cancelled or replaced. */
+  async isCancelled(name: JobName, offset: number): Promise<boolean> {
+    return (await this.#ask(name, { action: 'listCancelled', offset })).cancelled[0]?.from === offset;
   }
 
   /** The cancelled jobs of a partition, from an offset on. */
@@ -123,7 +142,12 @@ export class JobsById {
           { api: jobIdsApi, body },
           Math.min(FIRST_ATTEMPT_MS * 2 ** attempt, leftMs),
         );
-        expectNone(`Job ids of topic ${topic}`, response.errorCode, response.errorMessage);
+        expectGranted(
+          `Job ids of topic ${topic}`,
+          permissionFor(question, response.errorCode),
+          response.errorCode,
+          response.errorMessage,
+        );
         return { ...response, partition };
       } catch (cause) {
         if (!isTransient(cause)) throw cause;
@@ -144,8 +168,8 @@ export class JobsById {
       readFeatureLevel(this.#client),
       this.#client.metadata([this.#topic]),
     ]);
-    if (level < FLOOR_LEVEL) throw new Error(`Finding a job by its id needs ${OWN_BROKERS}`);
-    if (level < LEVEL.cancelledJobs) throw new Error(needsLevel('Finding a job by its id', LEVEL.cancelledJobs, level));
+    const problem = whyLacking('Finding a job by its id', LEVEL.cancelledJobs, level);
+    if (problem !== undefined) throw new Error(problem);
     const { errorCode, topicId, partitions } = topics[0]!;
     expectNone(`Topic ${this.#topic}`, errorCode);
     const leaders = partitions
@@ -158,6 +182,11 @@ export class JobsById {
 
 function partitionOf({ id, key }: JobName, count: number): number {
   return partitionForKey(key ?? Buffer.from(id), count);
+}
+
+function permissionFor({ action }: Question, errorCode: number): string {
+  if (errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED) return 'Describe on the group';
+  return `${action === 'cancel' || action === 'find' ? 'Write' : 'Read'} on the topic`;
 }
 
 function isTransient(error: unknown): boolean {

@@ -1,17 +1,17 @@
 /** Changes to one job with an id. Each names the job's place, so it never hits a newer job with that id. */
 import * as v from 'valibot';
-import { textOf } from '../../client/bytes-as-text.ts';
-import { cancelJob, describeCancellation, UnknownOutcomeError } from '../../client/operations/jobs/cancel-job.ts';
-import { targetAt, unfinishedJob } from '../../client/operations/jobs/job-by-id.ts';
+import { cancelJob, describeCancellation } from '../../client/operations/jobs/cancel-job.ts';
+import { keyWords, predecessorWarning, targetAt, unfinishedJob } from '../../client/operations/jobs/job-by-id.ts';
 import { describeReplacement, planReplacement, replaceJob } from '../../client/operations/jobs/replace-job.ts';
-import { change, PartialChange, PLACE, question, TIME } from './action.ts';
+import { change, logIfUnknown, PLACE, question, TIME } from './action.ts';
 
 export const JOB_ID_ACTIONS = {
-  /** The id and the key are whole. The key is undefined if it is not text. */
+  /** The id and the key are whole. */
   unfinishedJob: question(PLACE, async (place, { client }) => {
     const target = await targetAt(client, place);
-    const { state, nextMs } = await unfinishedJob(client, target);
-    return { id: target.id, key: target.key && textOf(target.key), state, nextMs };
+    const job = await unfinishedJob(client, target);
+    const { state, nextMs } = job;
+    return { id: target.id, keyWords: keyWords(target.key), state, nextMs, warning: predecessorWarning(job) };
   }),
 
   cancelJob: change(PLACE, async (place, { client }) => {
@@ -27,7 +27,3 @@ export const JOB_ID_ACTIONS = {
     return describeReplacement(plan, await replaceJob(plan).catch(logIfUnknown));
   }),
 };
-
-function logIfUnknown(error: Error): never {
-  throw error instanceof UnknownOutcomeError ? new PartialChange(error.message) : error;
-}

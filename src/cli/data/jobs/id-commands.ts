@@ -1,5 +1,5 @@
 /** The options of the commands that name a job by its id. */
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { PRIORITIES } from '../../../kafka-protocol/job-kinds.ts';
 import { addConnectionOptions, withClient } from '../../connection-options.ts';
 import { duration, jobTime, someText, wholeNumber } from '../../option-values.ts';
@@ -13,6 +13,9 @@ export function addIdCommands(jobs: Command): void {
       .argument('<TOPIC>')
       .argument('<ID>', 'the id with which the job was added', someText)
       .option('--key <TEXT>', "the job's key, if it has one")
+      .addOption(
+        new Option('--key-hex <HEX>', 'the same for a binary key, such as 0x00ff').argParser(hexBytes).conflicts('key'),
+      )
       .option('--json', 'print JSON', false);
   const changeCommand = (verb: string, description: string): Command =>
     command(verb, `${description}; a dry run without --execute`)
@@ -45,6 +48,13 @@ export function addIdCommands(jobs: Command): void {
     .action((topic: string, id: string, options: ReplaceOptions) =>
       withClient(options, async (client) => (await actions()).replaceById(client, topic, id, options)),
     );
+}
+
+function hexBytes(text: string): Uint8Array {
+  const digits = /^(?:0x)?((?:[\da-f]{2})+)$/i.exec(text)?.[1];
+  if (digits === undefined)
+    throw new InvalidArgumentError('Expected two hexadecimal digits for each byte, such as 0x00ff.');
+  return Buffer.from(digits, 'hex');
 }
 
 function checkOffset(command: Command): void {

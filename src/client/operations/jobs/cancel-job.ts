@@ -2,20 +2,16 @@
 import type { CancelOutcome } from '../../../kafka-protocol/job-ids-api.ts';
 import { JobsById } from '../../admin/job-ids.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
-import { isRejection } from '../../request-error.ts';
+import { unknownUnlessRejected } from '../../request-error.ts';
 import { type Place, placeName } from './job.ts';
 import { type JobTarget, OutdatedJobError } from './job-by-id.ts';
 
 export type Cancellation = Exclude<CancelOutcome, 'not-found'>;
 
-/** The job may have been changed. */
-export class UnknownOutcomeError extends Error {}
-
 export async function cancelJob(client: KafkaClient, target: JobTarget, job: Place): Promise<Cancellation> {
-  const outcome = await new JobsById(client, job.topic).cancel(target, job.offset).catch((error: Error) => {
-    if (isRejection(error)) throw error;
-    throw new UnknownOutcomeError(`It is unknown whether job ${placeName(job)} was cancelled. ${error.message}`);
-  });
+  const outcome = await new JobsById(client, job.topic)
+    .cancel(target, job.offset)
+    .catch(unknownUnlessRejected(`whether job ${placeName(job)} was cancelled`));
   if (outcome === 'not-found') throw new OutdatedJobError(`Job ${placeName(job)} has just finished or been cancelled`);
   return outcome;
 }

@@ -7,8 +7,7 @@ import { jobIdHash } from '../../job-id-hash.ts';
 import type { KafkaClient } from '../../kafka-client.ts';
 import type { OutgoingRecord } from '../../outgoing-record.ts';
 import { compressionOfCopies, Producer } from '../../producer.ts';
-import { isRejection } from '../../request-error.ts';
-import { UnknownOutcomeError } from './cancel-job.ts';
+import { unknownUnlessRejected } from '../../request-error.ts';
 import { changeHeaders, type HeaderChange } from './change-headers.ts';
 import { type Place, placeName } from './job.ts';
 import { type JobTarget, OutdatedJobError, type UnfinishedJob, unfinishedJob } from './job-by-id.ts';
@@ -51,10 +50,7 @@ export async function planReplacement(
 
 export async function replaceJob({ job, record, producer }: ReplacementPlan): Promise<Replacement> {
   const name = placeName(job);
-  const [stored] = await producer.send([record]).catch((error: Error) => {
-    if (isRejection(error)) throw error;
-    throw new UnknownOutcomeError(`It is unknown whether job ${name} was replaced. ${error.message}`);
-  });
+  const [stored] = await producer.send([record]).catch(unknownUnlessRejected(`whether job ${name} was replaced`));
   const { partition, offset, isDuplicate, followsRunningJob = false } = stored!;
   const holder = { topic: job.topic, partition, offset };
   if (!isDuplicate) return { ...holder, followsRunningJob };

@@ -31,7 +31,12 @@ export function FindJobs({ data: { queues }, query: { text = '', key = '' } }: P
     return (
       <>
         <Head title="Find a job" />
-        <Empty title="There is no queue to search" />
+        <Empty title="There is no queue to search">
+          <p>
+            A queue is listed once a worker has started, and if you have Describe on its group.{' '}
+            <code>flotilla jobs get</code> needs neither.
+          </p>
+        </Empty>
       </>
     );
   }
@@ -85,6 +90,7 @@ function Finds({ text, jobKey, changed }: { text: string; jobKey: string | undef
     <>
       <p class="prog" role="status">
         {end ? 'Searched' : 'Searching. So far'} {counted(finds.length, 'queue')} <b>{counted(count, 'job')} found</b>
+        {(end?.error !== undefined || finds.some(({ problems }) => problems.length > 0)) && ', and there may be more'}
       </p>
       <Refusal text={end?.error} />
       <div class="finds">

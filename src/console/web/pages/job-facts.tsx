@@ -12,7 +12,7 @@ import { JobIdButtons } from './job-id-dialogs.tsx';
 
 const STATES: Readonly<Record<JobState, { readonly title: string; readonly since?: string; readonly note?: string }>> =
   {
-    waiting: { title: 'Waiting', note: 'for a worker, or for its key' },
+    waiting: { title: 'Waiting', note: 'for a worker, or for an earlier job with its key or id' },
     scheduled: { title: 'Scheduled' },
     running: { title: 'Running', since: 'Started' },
     retrying: { title: 'Retrying', since: 'Failed' },

@@ -104,20 +104,26 @@ function MoveJob({ place, isNow, done }: Props & { isNow: boolean }) {
           <TimeField label="New time" value={typedTime} set={setTime} />
         </div>
       )}
+      {time !== undefined && time < Date.now() && (
+        <p class="partial">That time has passed, so the job is due at once.</p>
+      )}
       <Refusal text={isRunning ? 'The job has started, so a replacement would run it a second time' : error} />
       {isReady && <JobCommand verb="replace" place={place} job={job} words={words} />}
     </Dialog>
   );
 }
 
-function Facts({ id, state, nextMs }: Found) {
+function Facts({ id, state, nextMs, warning }: Found) {
   const due = nextMs !== undefined && { Due: <Time ms={nextMs} precision="seconds" /> };
-  return <Effects of={{ Id: inWrittenOrder(printable(id)), State: state, ...due }} />;
+  return (
+    <>
+      {warning && <p class="partial">{warning}</p>}
+      <Effects of={{ Id: inWrittenOrder(printable(id)), State: state, ...due }} />
+    </>
+  );
 }
 
-/** The command line cannot name a key that is not text. */
 function JobCommand({ verb, place, job, words }: { verb: string; place: Place; job: Found; words: readonly Word[] }) {
-  if (job.key === undefined) return null;
-  const name = [{ operand: place.topic }, { operand: job.id }, ...(job.key === null ? [] : ['--key', job.key])];
+  const name = [{ operand: place.topic }, { operand: job.id }, ...job.keyWords];
   return <Command words={['jobs', verb, ...name, ...words, '--offset', place.offset, '--execute']} />;
 }

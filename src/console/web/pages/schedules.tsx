@@ -87,7 +87,7 @@ export function Schedules({ data: { atMs, isFlotilla, topics }, query: { topic }
           {problem}
         </p>
       ))}
-      {answer?.schedules.length === 0 && (
+      {answer?.schedules.length === 0 && answer.problems.length === 0 && (
         <Empty title="No schedule was found">
           <p>
             A schedule adds a job to a queue at each tick. Applications set one with <code>queue.setSchedule</code>.

@@ -44,7 +44,9 @@ export async function describeHolder(
   });
   if (typeof scanned === 'string' && offset >= log.logStartOffset)
     return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, errorMessage: `Offset ${offset} cannot be read: ${scanned}` };
-  return { offset, ...status, nextMs: Math.ceil(nextMs), batch };
+  const [predecessor = -1] = log.jobs.progress.predecessorsOf(offset);
+  const isCancelled = log.jobs.cancelled.outcomeAt(offset) !== undefined;
+  return { offset, ...status, nextMs: Math.ceil(nextMs), predecessor, isCancelled, batch };
 }
 
 function foundStatus({ state, attempts, nextMs }: JobStatus): Status {
