@@ -113,7 +113,8 @@ test.each(['INVALID_RECORD', 'INVALID_TIMESTAMP', 'TOPIC_AUTHORIZATION_FAILED'] 
     const topic = new FakeTopic([1]);
     const producer = await topic.open();
     topic.errors.push(ErrorCode[name]);
-    const error = new RequestError('t-0', ErrorCode[name]);
+    const advice = name === 'TOPIC_AUTHORIZATION_FAILED' ? 'It needs Write on the topic' : null;
+    const error = new RequestError('t-0', ErrorCode[name], advice);
     await expect(producer.send(recordsFor(0, 0))).rejects.toEqual(error);
     await expect(producer.send(recordsFor(0))).rejects.toEqual(error);
     expect(topic.requests).toHaveLength(1);
