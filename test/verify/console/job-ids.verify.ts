@@ -29,7 +29,7 @@ async function pausedQueue(topic: string) {
 
 it('finds a waiting job by its id, and cancels only the job that the dialog showed', async () => {
   const { queue, page } = await pausedQueue('mail');
-  const job = { id: `welcome-${'7'.repeat(600)}`, value: 'Hello', priority: 'high' } as const;
+  const job = { id: `welcome-${'7'.repeat(1016)}`, value: 'Hello', priority: 'high' } as const;
   await queue.add([job, { id: 'keyed', key: 'ada', value: 'Hi' }]);
   await page.keyboard.press('Control+k');
   await page.getByRole('combobox', { name: 'Find' }).fill(job.id);
@@ -56,6 +56,26 @@ it('finds a waiting job by its id, and cancels only the job that the dialog show
   await page.goto(recordLink({ topic: 'mail', partition: 0 }, 3));
   await sees(page, 'Cancelled in mail');
   expect(await page.getByRole('button', { name: 'Cancel…' }).count()).toBe(0);
+});
+
+it('finds an id that looks like a name, and says what cancelling a successor does', async () => {
+  const brokers = [stage.bootstrap];
+  const queue = await openQueue({ brokers, topic: 'index' });
+  onTestFinished(() => queue.close());
+  const end = Promise.withResolvers<void>();
+  await startMailer({ brokers }, { topic: 'index', group: 'index' }, () => end.promise);
+  onTestFinished(() => end.resolve());
+  const job = { id: 'index-0@99', value: 'page' };
+  await queue.add(job);
+  await expect.poll(async () => (await queue.get(job.id))?.state, { timeout: 45_000 }).toBe('running');
+  await queue.add(job);
+  const page = await stage.open(jobsLink('index', 'running'));
+  await sees(page, job.id);
+  await page.goto(link('find-jobs', { text: job.id }));
+  await sees(page, /Waiting in index.*index-0@1/s);
+  await click(page, 'Cancel…');
+  await sees(page, 'This also cancels job index-0@0');
+  await lookOver(page, 'successor-cancel');
 });
 
 it('moves a job, and runs it now', async () => {
