@@ -90,7 +90,7 @@ function Finds({ text, jobKey, changed }: { text: string; jobKey: string | undef
     <>
       <p class="prog" role="status">
         {end ? 'Searched' : 'Searching. So far'} {counted(finds.length, 'queue')} <b>{counted(count, 'job')} found</b>
-        {(end?.error !== undefined || finds.some(({ problems }) => problems.length > 0)) && ', and there may be more'}
+        {(end?.error !== undefined || finds.some(({ problems }) => problems.length > 0)) && 'There may be more'}
       </p>
       <Refusal text={end?.error} />
       <div class="finds">
