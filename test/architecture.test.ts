@@ -82,6 +82,7 @@ const CLIENT_MAY_IMPORT: Record<string, readonly string[]> = {
   consumer: ['.', 'admin'],
   schemas: ['.', 'consumer'],
   operations: ['.', 'admin', 'consumer'],
+  mirror: ['.', 'admin', 'consumer'],
 };
 /** Implementations of the machine's interfaces, wrappers of libraries that access it, and browser code. */
 const TOUCHES_THE_MACHINE = [

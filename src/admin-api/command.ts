@@ -15,6 +15,8 @@ export interface AdminCommand<Shape extends OptionShape = OptionShape, Result = 
   readonly at: At;
   /** The permission: on the cluster, or on the request's topic. Commands that alter something are audited. */
   readonly needs: 'describe' | 'alter' | 'readTopic' | 'alterTopic';
+  /** It is repeated every few seconds and changes nothing that is stored, so it is not audited. */
+  readonly isRoutine?: boolean;
   /** It may outlast a request. The broker then responds with `{ isDone: false }`, and the client retries. */
   readonly isLong?: boolean;
   readonly options: Shape;

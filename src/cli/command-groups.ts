@@ -14,7 +14,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'lake',
   ],
   'Watch the cluster:': ['cluster', 'console', 'doctor', 'resolve-trace'],
-  'Change the cluster:': ['drain', 'undrain', 'decommission', 'rebalance', 'partitions', 'upgrade'],
+  'Change the cluster:': ['drain', 'undrain', 'decommission', 'rebalance', 'partitions', 'upgrade', 'mirror'],
   'Control access:': ['acls', 'users'],
   'Back up and repair:': ['backup', 'restore', 'recover', 'storage'],
   'Set up this command:': ['profiles', 'completion'],

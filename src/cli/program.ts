@@ -4,6 +4,7 @@ import { Command, Help, type HelpConfiguration, type ParseOptionsResult } from '
 import { COMMIT, VERSION } from '../std/version.ts';
 import { addAclCommands } from './access/acls.ts';
 import { addUserCommands } from './access/users.ts';
+import { addMirrorCommands } from './change/mirror/mirror.ts';
 import { addUpgradeCommand } from './change/upgrade.ts';
 import { COMMAND_GROUPS } from './command-groups.ts';
 import { addConnectionOptions, CONNECTION_HEADING } from './connection-options.ts';
@@ -56,6 +57,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addDoctorCommand(program);
   addResolveTraceCommand(program);
   addUpgradeCommand(program);
+  addMirrorCommands(program);
   addAclCommands(program);
   addUserCommands(program);
   addLakeCommands(program);

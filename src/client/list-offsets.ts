@@ -32,7 +32,8 @@ export async function requireOffsets(...question: Parameters<typeof offsetsAt>):
   });
 }
 
-async function offsetsAt(
+/** Like {@link listOffsets}, with the error of each lookup that has failed. */
+export async function offsetsAt(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
   place: OffsetSpec,

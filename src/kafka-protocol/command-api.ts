@@ -34,3 +34,4 @@ export const restoreApi = defineCommandApi(10_002, 'Restore');
 export const placementApi = defineCommandApi(10_003, 'Placement');
 export const doctorApi = defineCommandApi(10_004, 'Doctor');
 export const recoveryApi = defineCommandApi(10_005, 'Recovery');
+export const mirrorApi = defineCommandApi(10_010, 'Mirror');

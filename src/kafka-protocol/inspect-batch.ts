@@ -16,6 +16,7 @@
  */
 
 import { Codec, canDecompress, decompress } from './compression.ts';
+import { isGapBatch } from './copied-batches.ts';
 import { ErrorCode } from './error-codes.ts';
 import { kindsOf } from './job-kinds.ts';
 import { ExpansionError, ProtocolError } from './protocol-error.ts';
@@ -52,6 +53,8 @@ export interface InspectionLimits {
   readonly runAtMaxMs?: number | undefined;
   /** Always walks the records, and returns them as `decompressed`. */
   readonly keepsRecords?: boolean | undefined;
+  /** See copied-batches.ts. Such a batch may lack some of its offsets, and has the time that its first leader gave it. */
+  readonly isCopy?: boolean | undefined;
   /** Without it, `badRecords` has all invalid records. */
   readonly listedRecordsMax?: number | undefined;
 }
@@ -131,14 +134,18 @@ function inspect(batch: RecordBatch, givenBytes: number, limits: InspectionLimit
 
 function headerFault(batch: RecordBatch, limits: InspectionLimits): Inspection | undefined {
   const { recordCount, lastOffsetDelta, producerId, codec } = batch;
-  if (recordCount <= 0 || lastOffsetDelta !== recordCount - 1) {
+  const { isCopy = false } = limits;
+  if (recordCount <= 0 || (isCopy ? lastOffsetDelta < recordCount - 1 : lastOffsetDelta !== recordCount - 1)) {
     return refused(ErrorCode.INVALID_RECORD, `${recordCount} records with last offset delta ${lastOffsetDelta}`);
   }
   if ((batch.attributes & ~KNOWN_ATTRIBUTES) !== 0) {
     return refused(ErrorCode.INVALID_RECORD, `Batch attributes ${batch.attributes} are not valid from a producer`);
   }
-  if (batch.isControl) return refused(ErrorCode.INVALID_RECORD, 'Clients cannot write control records');
-  if (batch.isLogAppendTime) {
+  if (isCopy && (producerId !== NO_PRODUCER_ID || batch.isTransactional))
+    return refused(ErrorCode.INVALID_RECORD, 'A copied batch cannot have a producer or a transaction');
+  if (batch.isControl && !(isCopy && isGapBatch(batch)))
+    return refused(ErrorCode.INVALID_RECORD, 'Clients cannot write control records');
+  if (batch.isLogAppendTime && !isCopy) {
     return refused(ErrorCode.INVALID_TIMESTAMP, 'Producers cannot set the timestamp type LogAppendTime');
   }
   if (!Number.isSafeInteger(producerId) || producerId < NO_PRODUCER_ID) {
@@ -221,8 +228,9 @@ function walk(batch: RecordBatch, bytes: Uint8Array, limits: InspectionLimits): 
   let invalidCount = 0;
   let max = Number.NEGATIVE_INFINITY;
   let kinds = 0;
-  while (cursor.next()) {
-    if (cursor.offsetDelta !== cursor.index) {
+  for (let previous = -1; cursor.next(); previous = cursor.offsetDelta) {
+    // Unless the batch is a copy, that leaves only the record's index.
+    if (cursor.offsetDelta <= previous || cursor.offsetDelta > batch.lastOffsetDelta) {
       throw new ProtocolError(`Record ${cursor.index} has offset delta ${cursor.offsetDelta}`);
     }
     kinds |= kindsOf(cursor);

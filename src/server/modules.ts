@@ -7,6 +7,7 @@ import { restoreModule } from '../modules/backup/restore/module.ts';
 import { groupsModule } from '../modules/groups/module.ts';
 import type { CreateExports } from '../modules/lake/module.ts';
 import { lakeModule } from '../modules/lake/module.ts';
+import { mirrorModule } from '../modules/mirror/module.ts';
 import { jobIdsModule } from '../modules/queues/job-ids/module.ts';
 import { queuesModule } from '../modules/queues/module.ts';
 import { schedulesModule } from '../modules/queues/schedules/module.ts';
@@ -41,6 +42,7 @@ export function createModules(
     schedulesModule(core, recordRefusal),
     restoreModule(core, openStore, remote, groups.coordinator),
     registry,
+    mirrorModule(core),
     lakeModule(core, createExports, { recordRefusal, registry: registry.client }),
     tierModule(core, remote?.tier),
     backupModule(core, openStore, remote),

@@ -30,6 +30,8 @@ export const LEVEL = {
   jobKinds: 18,
   /** A schedule can add a job between two ticks. */
   manualTicks: 18,
+  /** A topic can be the mirror of another cluster's, with its offsets. */
+  mirrors: 18,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

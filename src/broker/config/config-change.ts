@@ -102,6 +102,9 @@ function change(
           `Invalid value ${next} for configuration ${name}: ${error.message}. Allowed: ${definition.allowed}`,
         );
       }
+      const earlier = configs.get(name);
+      if (earlier !== undefined && definition.mayFollow?.(earlier, next) === false)
+        throw new RefusedConfigError(`Config ${name} cannot go back from ${earlier} to ${next}`);
       configs.set(name, next);
     } catch (error) {
       if (!(error instanceof RefusedConfigError)) throw error;

@@ -29,6 +29,8 @@ export interface ConfigDefinition<Value> {
   parse(text: string): Value;
   /** The feature level needed to store this value. Older brokers would fail on it or ignore it. */
   levelOf?(value: Value): number | undefined;
+  /** Whether a stored value may be replaced with this one. Without it, any may. */
+  mayFollow?(earlier: string, later: string): boolean;
   /** Why this value does not have the effect that it has in Kafka; undefined if it does. */
   whyNoEffect?(value: Value): string | undefined;
 }

@@ -4,6 +4,7 @@ import type { BrokerConfig } from './broker-config.ts';
 import { type ConfigDefinition, int } from './config-definition.ts';
 import { GROUP_PROPERTIES } from './group-properties.ts';
 import { INERT_GROUP_CONFIGS } from './inert-group-configs.ts';
+import { MIRROR_GROUP_CONFIGS } from './mirror-configs.ts';
 import { SHARE_CONFIGS } from './share-configs.ts';
 
 type Configs = ReadonlyMap<string, string>;
@@ -25,6 +26,7 @@ export const GROUP_CONFIGS: Readonly<Record<string, ConfigDefinition<unknown>>> 
   'consumer.assignment.interval.ms': time('consumer.assignment.interval.ms', 0),
   'consumer.heartbeat.interval.ms': time('consumer.heartbeat.interval.ms', 1),
   'consumer.session.timeout.ms': time('consumer.session.timeout.ms', 1),
+  ...MIRROR_GROUP_CONFIGS,
   ...SHARE_CONFIGS,
   ...INERT_GROUP_CONFIGS,
 };

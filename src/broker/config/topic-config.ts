@@ -2,14 +2,17 @@
  * Defines topic configs and resolves their effective values. Every config and value that Kafka accepts is accepted;
  * `whyNoEffect` marks those that have no effect here.
  */
+
 import { LEVEL } from '../../std/feature-level.ts';
 import { QUEUE_UNFINISHED_MS } from '../../std/job-retention.ts';
+import { mirrorIn } from '../../std/mirror-configs.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
 import { COMPRESSION_LEVELS, COMPRESSION_TYPE } from './compression-configs.ts';
 import { boolean, type ConfigDefinition, int, long, oneOf, ratio } from './config-definition.ts';
 import { INERT_TOPIC_CONFIGS } from './inert-topic-configs.ts';
+import { MIRROR_TOPIC_CONFIGS } from './mirror-configs.ts';
 import { throttledReplicas } from './per-broker-configs.ts';
 import { CLEANUP_POLICY, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
 import {
@@ -195,6 +198,7 @@ export const TOPIC_CONFIGS = {
     }),
     'min.insync.replicas',
   ),
+  ...MIRROR_TOPIC_CONFIGS,
   'remote.log.copy.disable': topic(
     boolean({
       default: false,
@@ -333,8 +337,12 @@ export function resolveTopicSettings(
   const type = value('compression.type');
   const level = type === 'gzip' || type === 'zstd' ? value(`compression.${type}.level`) : 0;
   const cleanupPolicy = policy === 'none' ? 'delete' : policy;
-  const retentionMs = policy === 'none' ? -1 : value('retention.ms');
-  const retentionBytes = policy === 'none' ? -1 : Math.max(-1, value('retention.bytes'));
+  const mirror = mirrorIn(topicConfigs);
+  const mirrorOf = mirror?.promotedOffsets === undefined ? mirror?.topicId : undefined;
+  // A mirror's segments end elsewhere than the source's, so its retention would delete records that the source still has.
+  const keepsAll = policy === 'none' || mirrorOf !== undefined;
+  const retentionMs = keepsAll ? -1 : value('retention.ms');
+  const retentionBytes = keepsAll ? -1 : Math.max(-1, value('retention.bytes'));
   const unfinishedRetentionMs = value('retention.unfinished.ms');
   const isTimeChosen =
     topicConfigs.has('retention.ms') ||
@@ -377,6 +385,7 @@ export function resolveTopicSettings(
       localRetentionMs: value('local.retention.ms'),
       localRetentionBytes: value('local.retention.bytes'),
     },
+    ...(mirrorOf !== undefined && { mirrorOf }),
     isExported: value('iceberg.enable'),
     icebergExport: {
       mode: value('iceberg.mode'),

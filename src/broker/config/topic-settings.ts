@@ -54,6 +54,8 @@ export interface TopicSettings {
     readonly localRetentionMs: number;
     readonly localRetentionBytes: number;
   };
+  /** The id of the topic that it mirrors, until it is promoted. */
+  readonly mirrorOf?: string;
   /** iceberg.enable. Retention waits for the export. */
   readonly isExported: boolean;
   readonly icebergExport: TableSettings;

@@ -21,7 +21,7 @@ class Scene {
       {
         name: 'orders',
         topicId: '',
-        partitionData: [{ index: 0, records, jobIds: new Uint8Array(0), partitionCount: -1 }],
+        partitionData: [{ index: 0, records, jobIds: new Uint8Array(0), partitionCount: -1, mirrorOf: '' }],
       },
     ];
     const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData };

@@ -13,7 +13,7 @@ const produceOf = (transactionalId: string | null): ProduceRequest => ({
     {
       name: 'orders',
       topicId: '',
-      partitionData: [{ index: 3, records: null, jobIds: new Uint8Array(0), partitionCount: -1 }],
+      partitionData: [{ index: 3, records: null, jobIds: new Uint8Array(0), partitionCount: -1, mirrorOf: '' }],
     },
   ],
 });

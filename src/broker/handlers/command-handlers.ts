@@ -68,7 +68,7 @@ function commandHandler(
       const run = (): Promise<CommandAnswer> => served.run(json, topic);
       const answer = await (served.command.isLong ? longCommands.answer(`${name} ${topic} ${json}`, run) : run());
       if (answer.kind === 'refused') return respond(ErrorCode.INVALID_REQUEST, answer.message);
-      if (right.operation === OPERATION.alter) {
+      if (right.operation === OPERATION.alter && !served.command.isRoutine) {
         const subject = isAboutTopic ? { topic } : { options: shortened(json) };
         audit.commanded(context, api.name.toLowerCase(), { command: name, ...subject });
       }

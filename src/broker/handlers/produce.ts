@@ -9,6 +9,7 @@
  *   (partition/transactions/transaction-gate.ts). v12 adds the partition to the transaction implicitly.
  * - v8+ names the records that caused a rejection, so that clients do not blame the others.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type ProduceRequest, type ProduceResponse, produceApi } from '../../kafka-protocol/messages/produce.ts';
 import { assert } from '../../std/assert.ts';
@@ -21,6 +22,7 @@ import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
 import { mayBeFalseDuplicate } from './false-duplicates.ts';
 import type { HandlerServices, RecordCounters } from './handler-services.ts';
 import { endpointsOf, localPartition, otherLeaderHint } from './partition-access.ts';
+import { produceCopies } from './produce-copies.ts';
 import { produceTimeoutMs } from './produce-timeout.ts';
 
 type TopicResponse = ProduceResponse['responses'][number];
@@ -108,7 +110,7 @@ function produce(
     const partitionResponses: PartitionResponse[] = new Array(partitionData.length);
     responses.push({ name, partitionResponses });
     for (let position = 0; position < partitionData.length; position++) {
-      const { index, records, jobIds, partitionCount } = partitionData[position]!;
+      const { index, records, jobIds, partitionCount, mirrorOf } = partitionData[position]!;
       const hasIds = jobIds.length > 0;
       unanswered++;
       const stream =
@@ -124,8 +126,8 @@ function produce(
         partitionResponses[position] = toResponse(services, topic, index, result, context.apiVersion, hinted);
         answered();
       };
-      // A gateway would not forward the ids.
-      const placement = route && !hasIds ? topic?.partitions[index] : undefined;
+      // A gateway would forward neither the ids nor the source.
+      const placement = route && !hasIds && mirrorOf === '' ? topic?.partitions[index] : undefined;
       const access = placement === undefined ? localPartition(cluster, topic, index) : undefined;
       if (!isAllowed) done(failedProduce(TOPIC.write.errorCode));
       else if (options === undefined)
@@ -142,6 +144,7 @@ function produce(
       else if (hasIds && partitionCount !== -1 && partitionCount !== topic!.partitions.length)
         done(failedProduce(ErrorCode.NOT_ENOUGH_REPLICAS, 'The job ids were placed by another number of partitions'));
       else if (access === undefined) route!.add(topic!, placement!, records, done);
+      else if (mirrorOf !== '') produceCopies(access.log, records, { ...options, mirrorOf }, done);
       else access.log.produce(records, hasIds ? { ...options, jobIds } : options, done);
     }
   }

@@ -17,6 +17,7 @@ import { confirmDuplicate, needsConfirmation } from './confirm-duplicate.ts';
 import { admitIds } from './jobs/admit-ids.ts';
 import type { IdTerms } from './jobs/job-ids.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
+import { limitsOfCopy, whyNotWritable } from './mirrored-topic.ts';
 import type { PartitionLog, ProduceOptions, ProduceResult } from './partition-log.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import { type Admission, type ProduceMetrics, ProduceQueue, type QueuedBatch } from './produce-queue.ts';
@@ -30,7 +31,7 @@ import { inOlderCodes, type LedTransactions } from './transactions/led-transacti
 import type { FoundTransaction, TransactionGrant, TransactionRequest } from './transactions/transaction-gate.ts';
 import { type ArrivedBatch, ValidationLine } from './validation-line.ts';
 
-interface AdmittingLog extends Pick<PartitionLog, 'isLeader' | 'isReady' | 'logStartOffset' | 'read'> {
+interface AdmittingLog extends Pick<PartitionLog, 'topic' | 'isLeader' | 'isReady' | 'logStartOffset' | 'read'> {
   findTransaction(request: TransactionRequest, done: (found: FoundTransaction) => void): void;
 }
 
@@ -123,10 +124,15 @@ export class BatchAdmission {
     if (!this.#log.isLeader)
       return this.#refuse(done, ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader');
     const settings = this.#options.settings();
-    const limits = this.#limitsOf(settings, options.apiVersion);
+    const refusal = whyNotWritable(this.#log.topic, settings, options.mirrorOf);
+    if (refusal !== undefined) return this.#refuse(done, ErrorCode.POLICY_VIOLATION, refusal);
+    const isCopy = options.mirrorOf !== undefined;
+    const limits = isCopy
+      ? limitsOfCopy(options.apiVersion, this.#options.validatesCompressed)
+      : this.#limitsOf(settings, options.apiVersion);
     const arrived: ArrivedBatch = { records, limits, options, done };
     this.#line ??= this.#createLine();
-    this.#line.add(arrived, settings.compression);
+    this.#line.add(arrived, isCopy ? undefined : settings.compression);
   }
 
   #limitsOf(settings: TopicSettings, produceVersion: number): InspectionLimits {
@@ -186,11 +192,15 @@ export class BatchAdmission {
     const kinds = (inspection.kinds ?? KIND.unknown) | (batch.isTransactional ? KIND.unknown : 0);
     const isLogAppendTime = limits.logAppendTime;
     const queued: QueuedBatch = {
-      bytes: (appendTimeMs) => resolvedBytes(batch, isLogAppendTime ? appendTimeMs : maxTimestamp, isLogAppendTime),
+      bytes: (appendTimeMs) =>
+        limits.isCopy
+          ? batch.bytes
+          : resolvedBytes(batch, isLogAppendTime ? appendTimeMs : maxTimestamp, isLogAppendTime),
       sizeBytes: batch.sizeBytes,
       recordCount: batch.recordCount,
       sequence,
       ids,
+      keepsOffset: limits.isCopy,
       kinds: this.#options.notesKinds(kinds) ? kinds : undefined,
       // Without acks=all, the response waits for the commit or the loss of leadership.
       timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,

@@ -18,6 +18,7 @@ export interface BatchesInPieces {
   readonly numbers?: readonly number[] | undefined;
   readonly contents?: readonly (BatchContent | undefined)[] | undefined;
   readonly kinds?: number | undefined;
+  readonly keepsOffsets?: boolean;
 }
 
 export interface BatchesCommand {
@@ -35,4 +36,6 @@ export interface BatchesCommand {
   readonly ids?: BatchIds | undefined;
   /** The kinds of jobs in all of the batches, if the partition is to note them. */
   readonly kinds?: number | undefined;
+  /** Each batch is appended only if the log ends at its base offset. */
+  readonly keepsOffsets?: boolean;
 }

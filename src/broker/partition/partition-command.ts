@@ -29,6 +29,7 @@
  *     75 and 76        18     see shares/letter-command.ts
  *     80 to 84         17     see jobs/job-command.ts
  *     85 to 90         18     see jobs/job-command.ts
+ *     copied           18     as for batches, but each is appended only at the base offset that it has
  *
  * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1
  * if unknown. It drives producer expiry, and is never less than a time that the leader has applied. Topic settings
@@ -70,6 +71,7 @@ const KIND = {
   compacted: 21,
   compactBySecondRules: 22,
   evictProducers: 50,
+  copied: 100,
 } as const;
 /** Bytes of a `batches` command before its first batch. */
 export const BATCHES_HEADER_BYTES = COMMON_BYTES + 4;
@@ -130,8 +132,16 @@ export type TierCommand =
 
 /** The batches follow this header as separate pieces, so they are never copied. */
 export function encodeBatchesHeader(timeMs: number, count: number, isResuming = false): Uint8Array {
+  return headerWithCount(isResuming ? KIND.resuming : KIND.batches, timeMs, count);
+}
+
+export function encodeCopiedHeader(timeMs: number, count: number): Uint8Array {
+  return headerWithCount(KIND.copied, timeMs, count);
+}
+
+function headerWithCount(kind: number, timeMs: number, count: number): Uint8Array {
   assert(count >= 1, 'A batches command has at least one batch');
-  const bytes = commandHeader(isResuming ? KIND.resuming : KIND.batches, timeMs, 4);
+  const bytes = commandHeader(kind, timeMs, 4);
   writeInt32(bytes, COMMON_BYTES, count);
   return bytes;
 }
@@ -211,9 +221,16 @@ export function decodeBatchesInPieces(pieces: readonly Uint8Array[]): BatchesInP
   if (header.length !== BATCHES_HEADER_BYTES) return decodeTransactionalHeader(pieces);
   const kind = header[1];
   const count = readInt32(header, COMMON_BYTES);
-  if ((kind !== KIND.batches && kind !== KIND.resuming) || pieces.length !== count + 1) return undefined;
+  if ((kind !== KIND.batches && kind !== KIND.resuming && kind !== KIND.copied) || pieces.length !== count + 1)
+    return undefined;
   const batches = pieces.slice(1);
-  return { kind: 'batchesInPieces', timeMs: readInt64(header, 2), batches, isResuming: kind === KIND.resuming };
+  const command = {
+    kind: 'batchesInPieces',
+    timeMs: readInt64(header, 2),
+    batches,
+    isResuming: kind === KIND.resuming,
+  } as const;
+  return kind === KIND.copied ? { ...command, keepsOffsets: true } : command;
 }
 
 /** Asserts on an unknown version or kind. Views into `payload`, no copies. */
@@ -230,11 +247,19 @@ export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
   const timeMs = readInt64(payload, 2);
   switch (kind) {
     case KIND.batches:
+    case KIND.copied:
     case KIND.resuming: {
       assert(payload.length > BATCHES_HEADER_BYTES, 'A batches command has no batch');
       const batches = payload.subarray(BATCHES_HEADER_BYTES);
       const count = readInt32(payload, COMMON_BYTES);
-      return { kind: 'batches', timeMs, count, batches, isResuming: kind === KIND.resuming || undefined };
+      const command = {
+        kind: 'batches',
+        timeMs,
+        count,
+        batches,
+        isResuming: kind === KIND.resuming || undefined,
+      } as const;
+      return kind === KIND.copied ? { ...command, keepsOffsets: true } : command;
     }
     case DIGESTED_BATCHES_KIND: {
       const header = decodeDigestedHeader(payload);

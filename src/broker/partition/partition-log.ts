@@ -51,6 +51,8 @@ export interface ProduceOptions {
   readonly content?: BatchContent | undefined;
   /** The ids that the batch claims, not yet validated. See kafka-protocol/id-claims.ts. */
   readonly jobIds?: Uint8Array | undefined;
+  /** The batch is a copy from the topic with this id, and is stored only at its own offset. */
+  readonly mirrorOf?: string | undefined;
 }
 
 /** `records` are pieces that concatenate to whole batches, ready to send. */

@@ -42,6 +42,7 @@ import { type EarlierRecords, prependRecords } from './log/prepend-records.ts';
 import { replicaDirectory } from './log/replica-directory.ts';
 import { type LogCut, type LogSettings, SegmentedLog } from './log/segmented-log.ts';
 import {
+  storedBaseOffset,
   storedBaseSequence,
   storedBaseTimestampMs,
   storedHasLogAppendTime,
@@ -658,6 +659,7 @@ export class PartitionStateMachine implements StateMachine {
       assert(storedSizeBytes(batch, 0) === batch.length, 'Each piece of a batches command must be one whole batch');
       const place = first && placeAfter(first, distance);
       distance += batch.length;
+      if (this.#isMisplaced(command, batch, 0)) return rejected(ErrorCode.OFFSET_OUT_OF_RANGE);
       return this.#applyBatch(batch, 0, batch.length, place, term, isResuming, numbers?.[i], contents?.[i]);
     });
   }
@@ -670,11 +672,19 @@ export class PartitionStateMachine implements StateMachine {
       const sizeBytes = storedSizeBytes(batches, at);
       assert(at + sizeBytes <= batches.length, 'A batches command ends inside a batch');
       const place = first && placeAfter(first, at);
-      results.push(this.#applyBatch(batches, at, sizeBytes, place, term, isResuming, numbers?.[i], contents?.[i], ids));
+      results.push(
+        this.#isMisplaced(command, batches, at)
+          ? rejected(ErrorCode.OFFSET_OUT_OF_RANGE)
+          : this.#applyBatch(batches, at, sizeBytes, place, term, isResuming, numbers?.[i], contents?.[i], ids),
+      );
       at += sizeBytes;
     }
     assert(at === batches.length, 'A batches command has trailing bytes');
     return results;
+  }
+
+  #isMisplaced({ keepsOffsets }: BatchesCommand | BatchesInPieces, bytes: Uint8Array, at: number): boolean {
+    return keepsOffsets === true && storedBaseOffset(bytes, at) !== this.log.endOffset;
   }
 
   /** Checks the sequence, appends and updates the producer in one step. `number` is the transaction number, or 0. */

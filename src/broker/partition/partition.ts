@@ -445,8 +445,10 @@ export class Partition implements PartitionLog {
   moveLogStart(to: Offset, done: (errorCode: ErrorCode) => void): void {
     if (!this.isReady) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     if (to < 0 || to > this.highWatermark) return done(ErrorCode.OFFSET_OUT_OF_RANGE);
-    if (this.#settings().cleanupPolicy === 'compact') return done(ErrorCode.POLICY_VIOLATION);
-    this.group.propose([encodeMoveLogStart(this.#nextTimeMs() ?? -1, to)], (outcome) => {
+    const { cleanupPolicy, mirrorOf } = this.#settings();
+    if (cleanupPolicy === 'compact' && mirrorOf === undefined) return done(ErrorCode.POLICY_VIOLATION);
+    const allowed = mirrorOf === undefined ? to : Math.min(to, this.#firstNeededOffset());
+    this.group.propose([encodeMoveLogStart(this.#nextTimeMs() ?? -1, allowed)], (outcome) => {
       if (outcome.kind !== 'applied') return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
       const { deletions, onFailure } = this.#resources;
       const respond = (): void => done(outcome.result as ErrorCode);
@@ -524,7 +526,14 @@ export class Partition implements PartitionLog {
     return this.#settings();
   }
 
+  /** A mirror passes on its source's retention, which knows nothing of the export and the share groups here. */
+  #firstNeededOffset(): number {
+    const exported = this.#settings().isExported ? (this.exportedOffset ?? 0) : Number.POSITIVE_INFINITY;
+    return Math.min(exported, ...Array.from(this.shares.values(), ({ startOffset }) => startOffset));
+  }
+
   #proposeChange(encode: (timeMs: number) => Uint8Array, hasRecords: boolean): Promise<ErrorCode> {
+    if (hasRecords && this.#settings().mirrorOf !== undefined) return Promise.resolve(ErrorCode.POLICY_VIOLATION);
     const command = encode(hasRecords ? (this.#nextTimeMs() ?? -1) : -1);
     return new Promise((resolve) => {
       const done = (outcome: ProposalOutcome): void =>

@@ -21,7 +21,7 @@ import type { BatchIds } from './batches-command.ts';
 import { encodeIdsHeader, withKinds } from './jobs/job-command.ts';
 import type { CatchUpPace } from './log/catch-up-pace.ts';
 import { checksumWithBatch } from './log/stored-batch.ts';
-import { encodeBatchesHeader } from './partition-command.ts';
+import { encodeBatchesHeader, encodeCopiedHeader } from './partition-command.ts';
 import type { ProduceResult } from './partition-log.ts';
 import type { BatchResult } from './partition-state-machine.ts';
 import { DIGESTED_ROW_BYTES, encodeDigestedHeader } from './producers/digested-batches.ts';
@@ -53,6 +53,8 @@ export interface QueuedBatch {
   readonly transaction?: TransactionGrant | undefined;
   /** A batch with job ids gets its own entry. */
   readonly ids?: BatchIds | undefined;
+  /** It is stored only at its own base offset, and shares an entry only with other such batches. */
+  readonly keepsOffset?: boolean | undefined;
   /** Its kinds of jobs, if the partition is to note them. */
   readonly kinds?: number | undefined;
   /** Undefined means no timeout. */
@@ -270,7 +272,7 @@ export class ProduceQueue {
 
   /** Proposes one entry of the batches from `from` on, and returns how many it took. */
   #proposeOne(from: number, timeMs: number, isResuming: boolean): number {
-    const { requiredFlushes, ids } = this.#waiting[from]!.batch;
+    const { requiredFlushes, ids, keepsOffset } = this.#waiting[from]!.batch;
     const isAlone = isResuming || ids !== undefined;
     const bytesMax = Math.min(ENTRY_BYTES_MAX, this.#group.entryBytesMax - COMMAND_OVERHEAD_BYTES_MAX);
     const batches: Waiting[] = [];
@@ -281,7 +283,7 @@ export class ProduceQueue {
       const { batch } = next;
       const fits =
         batches.length === 0 || sizeBytes + batch.sizeBytes + batches.length * DIGESTED_ROW_BYTES <= bytesMax;
-      if (!fits || batch.requiredFlushes !== requiredFlushes) break;
+      if (!fits || batch.requiredFlushes !== requiredFlushes || batch.keepsOffset !== keepsOffset) break;
       if (batches.length > 0 && (isAlone || batch.ids !== undefined || this.#admissionOf(next).kind !== 'normal'))
         break;
       batches.push(next);
@@ -405,6 +407,7 @@ export class ProduceQueue {
 
 /** The oldest form of the command that can hold these batches. */
 function headerOf(batches: readonly Waiting[], timeMs: number, isResuming: boolean): Uint8Array {
+  if (batches[0]!.batch.keepsOffset) return encodeCopiedHeader(timeMs, batches.length);
   if (batches.some(({ batch }) => batch.sequence?.content !== undefined)) {
     assert(!isResuming, 'A batch with a digest must not be proposed as resuming');
     const contents = batches.map(({ batch }) => batch.sequence?.content);
@@ -436,6 +439,7 @@ const REJECTIONS: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.DUPLICATE_SEQUENCE_NUMBER, 'The batch is a duplicate, and its original offset is no longer known'],
   [ErrorCode.INVALID_PRODUCER_EPOCH, 'A newer epoch of this producer was seen'],
   [ErrorCode.INVALID_TXN_STATE, 'The producer has an open transaction, to which the batch does not belong'],
+  [ErrorCode.OFFSET_OUT_OF_RANGE, 'The partition does not end where the copied batch begins'],
   [ErrorCode.DUPLICATE_RESOURCE, 'The batch has a job whose id is taken'],
   [
     ErrorCode.POLICY_VIOLATION,

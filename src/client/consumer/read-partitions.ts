@@ -9,7 +9,7 @@ import { isFinalError, type KafkaClient } from '../kafka-client.ts';
 import { attemptMs, errorOf, findLeaders, type Leader } from '../leaders.ts';
 import { ISOLATION_LEVELS, type Isolation, requireOffsets } from '../list-offsets.ts';
 import { nameOf, perTopic, type TopicPartition } from '../topic-partition.ts';
-import { type BatchFilter, fetchedPieces, type Piece, type ReadRange } from './fetched-pieces.ts';
+import { type BatchFilter, type Fetched, fetchedPieces, type Piece, type ReadRange } from './fetched-pieces.ts';
 
 export type { Piece, ReadRange };
 
@@ -20,7 +20,11 @@ export interface ReadOptions {
   readonly signal?: AbortSignal | undefined;
   /** The limit per partition and request. A larger batch is still returned whole. */
   readonly partitionBytes?: number | undefined;
+  /** A final error ends only its partition, with a problem. */
+  readonly outlastsErrors?: boolean;
 }
+
+type Cut<Own> = (fetched: Fetched, range: ReadRange) => Iterable<Own>;
 
 const PARTITION_BYTES = 2 ** 20;
 const RESPONSE_BYTES = 8 * 2 ** 20;
@@ -51,13 +55,23 @@ interface Attempt {
 }
 
 /** Takes at most one range per partition. Throws on final errors, such as a deleted or unauthorized topic. */
-export async function* readPartitions(
+export function readPartitions(
   client: KafkaClient,
   ranges: readonly ReadRange[],
   options: ReadOptions = {},
 ): AsyncGenerator<Piece> {
+  return readFetched(client, ranges, options, (fetched, range) => fetchedPieces(fetched, range, options.mayMatch));
+}
+
+/** Like {@link readPartitions}, but `cut` makes the pieces, except those that report a problem. */
+export async function* readFetched<Own extends Pick<Piece, 'next'>>(
+  client: KafkaClient,
+  ranges: readonly ReadRange[],
+  options: ReadOptions,
+  cut: Cut<Own>,
+): AsyncGenerator<Own | Piece> {
   const { signal } = options;
-  const reading = new Reading(client, ranges, options);
+  const reading = new Reading(client, ranges, options, cut);
   const close = (): void => reading.close();
   signal?.addEventListener('abort', close);
   try {
@@ -68,17 +82,19 @@ export async function* readPartitions(
   }
 }
 
-class Reading {
+class Reading<Own extends Pick<Piece, 'next'>> {
   readonly #client: KafkaClient;
   readonly #fetcher: KafkaClient;
   readonly #options: ReadOptions;
+  readonly #cut: Cut<Own>;
   /** The most recently served partitions come last, because a broker fills its response in request order. */
   readonly #cursors: Set<Cursor>;
   readonly #busyBrokers = new Set<number>();
   readonly #ended: Attempt[] = [];
   #wake = (): void => {};
 
-  constructor(client: KafkaClient, ranges: readonly ReadRange[], options: ReadOptions) {
+  constructor(client: KafkaClient, ranges: readonly ReadRange[], options: ReadOptions, cut: Cut<Own>) {
+    this.#cut = cut;
     this.#client = client;
     this.#fetcher = client.fork();
     this.#options = options;
@@ -89,7 +105,7 @@ class Reading {
     return this.#cursors.size === 0;
   }
 
-  async next(): Promise<Iterable<Piece>> {
+  async next(): Promise<Iterable<Own | Piece>> {
     const cursors = [...this.#cursors];
     for (const broker of new Set(cursors.map(brokerOf))) {
       if (this.#busyBrokers.has(broker)) continue;
@@ -168,7 +184,7 @@ class Reading {
     return [start!, end!];
   }
 
-  *#take({ broker, cursors, outcomes, tookMs }: Attempt): Generator<Piece> {
+  *#take({ broker, cursors, outcomes, tookMs }: Attempt): Generator<Own | Piece> {
     this.#busyBrokers.delete(broker);
     for (const [index, cursor] of cursors.entries()) {
       const outcome = outcomes[index]!;
@@ -180,7 +196,7 @@ class Reading {
         if (cursor.failingMs > 0) cursor.failingMs += tookMs;
       } else {
         cursor.failingMs = 0;
-        for (const piece of fetchedPieces(outcome.answer, cursor, this.#options.mayMatch)) {
+        for (const piece of this.#cut(outcome.answer, cursor)) {
           cursor.from = piece.next;
           yield piece;
         }
@@ -204,12 +220,13 @@ class Reading {
 
   /** After the client's timeout, a bounded range is abandoned, and an unbounded one keeps retrying. */
   *#fail(cursor: Cursor, error: Error, tookMs: number): Generator<Piece> {
-    if (isFinalError(error)) throw error;
+    const isFinal = isFinalError(error);
+    if (isFinal && !this.#options.outlastsErrors) throw error;
     cursor.leader = undefined;
     cursor.failingMs += Math.max(1, tookMs);
-    if (cursor.failingMs < this.#client.timeoutMs) return;
+    if (!isFinal && cursor.failingMs < this.#client.timeoutMs) return;
     cursor.failingMs = 0;
-    if (cursor.to !== undefined) cursor.to = cursor.from;
+    if (isFinal || cursor.to !== undefined) cursor.to = cursor.from;
     yield problemOf(cursor, `${nameOf(cursor)} cannot be read from offset ${cursor.from}. ${error.message}`);
   }
 }

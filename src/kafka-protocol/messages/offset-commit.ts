@@ -24,6 +24,8 @@ export const offsetCommitApi = defineApi({
         committedMetadata: string('0+', { nullable: '0+' }),
       }),
     }),
+    /** Flotilla's own: a mirror commits, and expects the group to have this `mirror.state`. */
+    mirrorState: string('8+', { tag: 10_000, default: '' }),
   },
   response: {
     throttleTimeMs: int32('3+', { ignorable: true }),

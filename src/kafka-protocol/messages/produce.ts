@@ -1,7 +1,7 @@
 /**
  * v0-2 use old message formats and are not supported. They are still advertised, as in Kafka 4, because older
  * librdkafka versions compress only if v0 is listed. v7 allows zstd, and v13 names topics by id. A request with acks=0
- * has no response. The tags from 10,000 on are Flotilla's own, for job ids.
+ * has no response. The tags from 10,000 on are Flotilla's own, for job ids and mirrors.
  */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bytes, int16, int32, int64, records, string, struct, text, uuid } from '../schema.ts';
@@ -26,6 +26,8 @@ export const produceApi = defineApi({
         jobIds: bytes('9+', { tag: 10_000 }),
         /** The topic's number of partitions, by which the client has placed those ids. */
         partitionCount: int32('9+', { tag: 10_001, default: -1 }),
+        /** The id of the mirrored topic. `records` then has any number of batches, as in copied-batches.ts. */
+        mirrorOf: string('9+', { tag: 10_002, default: '' }),
       }),
     }),
   },

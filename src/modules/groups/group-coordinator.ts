@@ -13,6 +13,7 @@ import { shortened } from '../../broker/security/shortened.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { BrokerId } from '../../std/brands.ts';
+import { awaitsPromotion, type MirrorGroupState, mirrorStateIn } from '../../std/mirror-configs.ts';
 import { ConsumerOffsetsExtension } from './consumer-offsets-extension.ts';
 import { GroupBudget } from './group-budget.ts';
 import { type GroupConfig, groupConfigOf } from './group-config.ts';
@@ -66,6 +67,17 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
       seriesUsage(sizesOf(this.#reportedShards()), config['metrics.max.empty.group.offsets']),
     );
     this.limits = [this.#budget.meter, series, ...Object.values(this.#meters)];
+  }
+
+  mirrorStateOf(groupId: string): MirrorGroupState {
+    return mirrorStateIn(this.core.cluster.image.groupConfigs.get(groupId));
+  }
+
+  /** The consumers of a mirrored group retry until it is promoted, and then find its last offsets. */
+  shardForConsumers(groupId: string): GroupShard | ErrorCode {
+    const shard = this.shardOf(groupId);
+    const isHeld = typeof shard !== 'number' && awaitsPromotion(this.mirrorStateOf(groupId));
+    return isHeld ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : shard;
   }
 
   /** Returns the reason if the group does not exist, and there is no room for it. */

@@ -1,3 +1,5 @@
+import { MIRROR_CONFIG } from '../../../std/mirror-configs.ts';
+
 export interface LeftOutConfig {
   readonly name: string;
   /** As shown to the user. */
@@ -17,6 +19,7 @@ export function leftOutConfigs(configs: ReadonlyMap<string, string>, target: Tar
   const reasons = {
     'iceberg.enable': target.isReturning ? target.exportRefusal : "a copy would export the original's records again",
     'remote.storage.enable': target.hasBucket ? undefined : 'this cluster has no bucket (remote.storage.url)',
+    [MIRROR_CONFIG.topicId]: target.isReturning ? undefined : 'no mirror would write to a copy',
   };
   return Object.entries(reasons).flatMap(([name, reason]) =>
     configs.has(name) && reason !== undefined ? [{ name, reason }] : [],

@@ -28,7 +28,7 @@ export function consumerGroupHeartbeatHandler(coordinator: GroupCoordinator): An
       }
       const refusal = refuse(request, context.apiVersion, coordinator.config.assignors);
       if (refusal !== undefined) return refusal;
-      const shard = coordinator.shardOf(request.groupId);
+      const shard = coordinator.shardForConsumers(request.groupId);
       if (typeof shard === 'number') return heartbeatError(shard);
       const noRoom = request.memberEpoch === 0 ? coordinator.refuseNewGroup(request.groupId, context) : undefined;
       if (noRoom !== undefined) return heartbeatError(ErrorCode.GROUP_MAX_SIZE_REACHED, noRoom);

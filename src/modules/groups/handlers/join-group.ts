@@ -25,7 +25,7 @@ export function joinGroupHandler(coordinator: GroupCoordinator): AnyHandler {
         const { groupId, memberId } = request;
         if (!context.isAllowed(GROUP.read, groupId)) return answer(joinError(GROUP.read.errorCode, memberId));
         if (groupId === '') return answer(joinError(ErrorCode.INVALID_GROUP_ID, memberId));
-        const shard = coordinator.shardOf(groupId);
+        const shard = coordinator.shardForConsumers(groupId);
         if (typeof shard === 'number') return answer(joinError(shard, memberId));
         if (memberId === '' && coordinator.refuseNewGroup(groupId, context) !== undefined) {
           return answer(joinError(ErrorCode.GROUP_MAX_SIZE_REACHED, memberId));

@@ -12,8 +12,13 @@ import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch
 import type { AuditLog } from '../../../broker/security/audit-log.ts';
 import { GROUP, TOPIC } from '../../../broker/security/rights.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
-import { type OffsetCommitResponse, offsetCommitApi } from '../../../kafka-protocol/messages/offset-commit.ts';
+import {
+  type OffsetCommitRequest,
+  type OffsetCommitResponse,
+  offsetCommitApi,
+} from '../../../kafka-protocol/messages/offset-commit.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
+import type { GroupShard } from '../group-shard.ts';
 import { offsetsToCommit, refuseCommit } from './offsets-to-commit.ts';
 import { TOPIC_IDS_SINCE_VERSION, withTopicNames } from './with-topic-names.ts';
 
@@ -26,8 +31,11 @@ export function offsetCommitHandler(coordinator: GroupCoordinator, audit: AuditL
       const hasIds = context.apiVersion >= TOPIC_IDS_SINCE_VERSION;
       const topics = hasIds ? await withTopicNames(request.topics, coordinator) : request.topics;
       if (topics === undefined) return refuseCommit(request.topics, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+      // With outdated metadata, a mirror could overwrite the offsets of a promoted group.
+      if (request.mirrorState !== '' && !(await coordinator.refreshTopics()))
+        return refuseCommit(topics, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
       const { offsets, respond } = offsetsToCommit(topics, coordinator, context);
-      const shard = coordinator.shardOf(request.groupId);
+      const shard = shardFor(coordinator, request);
       if (typeof shard === 'number') return respond(shard);
       if (offsets.length === 0) return respond(shard.availability());
       if (request.generationIdOrMemberEpoch < 0 && coordinator.refuseNewGroup(request.groupId, context) !== undefined) {
@@ -45,11 +53,20 @@ export function offsetCommitHandler(coordinator: GroupCoordinator, audit: AuditL
             knowsMemberEpochs: context.apiVersion >= 9,
           },
           (errorCode) => {
-            if (errorCode === ErrorCode.NONE && request.memberId === '') audit.movedOffsets(context, request.groupId);
+            if (errorCode === ErrorCode.NONE && request.memberId === '' && request.mirrorState !== 'following')
+              audit.movedOffsets(context, request.groupId);
             resolve(respond(errorCode));
           },
         );
       });
     },
   });
+}
+
+function shardFor(
+  coordinator: GroupCoordinator,
+  { groupId, mirrorState }: OffsetCommitRequest,
+): GroupShard | ErrorCode {
+  if (mirrorState === '') return coordinator.shardForConsumers(groupId);
+  return coordinator.mirrorStateOf(groupId) === mirrorState ? coordinator.shardOf(groupId) : ErrorCode.POLICY_VIOLATION;
 }

@@ -114,7 +114,8 @@ function fetchOffsets(
         errorCode,
         (wanted ?? []).map((key) => ({ ...key, value: undefined, isUnstable: false })),
       );
-    const shard = coordinator.shardOf(groupId);
+    // Only tools ask for all topics.
+    const shard = wanted === undefined ? coordinator.shardOf(groupId) : coordinator.shardForConsumers(groupId);
     if (typeof shard === 'number') return failed(shard);
     const member = memberId ? { memberId, epoch: memberEpoch } : undefined;
     shard.offsets.fetch({ groupId, wanted, member }, (errorCode, offsets) => {

@@ -30,7 +30,7 @@ export function txnOffsetCommitHandler(coordinator: GroupCoordinator, connection
       }
       if (!context.isAllowed(GROUP.read, commit.groupId)) return refuseCommit(topics, GROUP.read.errorCode);
       const { offsets, respond } = offsetsToCommit(topics, coordinator, context);
-      const shard = coordinator.shardOf(commit.groupId);
+      const shard = coordinator.shardForConsumers(commit.groupId);
       if (typeof shard === 'number') return respond(shard);
       if (offsets.length === 0) return respond(shard.availability());
       if (commit.generationId < 0 && coordinator.refuseNewGroup(commit.groupId, context) !== undefined) {
