@@ -32,7 +32,7 @@ export function offsetCommitHandler(coordinator: GroupCoordinator, audit: AuditL
       const topics = hasIds ? await withTopicNames(request.topics, coordinator) : request.topics;
       if (topics === undefined) return refuseCommit(request.topics, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
       // With outdated metadata, a mirror could overwrite the offsets of a promoted group.
-      if (request.mirrorState !== '' && !(await coordinator.refreshTopics()))
+      if (request.mirrorState && !(await coordinator.refreshTopics()))
         return refuseCommit(topics, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
       const { offsets, respond } = offsetsToCommit(topics, coordinator, context);
       const shard = shardFor(coordinator, request);
@@ -67,6 +67,6 @@ function shardFor(
   coordinator: GroupCoordinator,
   { groupId, mirrorState }: OffsetCommitRequest,
 ): GroupShard | ErrorCode {
-  if (mirrorState === '') return coordinator.shardForConsumers(groupId);
+  if (!mirrorState) return coordinator.shardForConsumers(groupId);
   return coordinator.mirrorStateOf(groupId) === mirrorState ? coordinator.shardOf(groupId) : ErrorCode.POLICY_VIOLATION;
 }
