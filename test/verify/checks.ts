@@ -191,9 +191,9 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     programs: { duckdb: 'test/verify/install-duckdb.sh' },
   },
   migration: {
-    minutes: 3,
+    minutes: 7,
     needs: ['java', 'mvn', 'python3'],
-    tests: ['migration.verify.ts'],
+    tests: ['migration.verify.ts', 'mirror.verify.ts'],
     programs: {
       'kafka-class': 'test/verify/security/install.sh',
       'connect-mirror-maker.sh': `${JAVA_PROGRAM} connect-mirror-maker.sh programs mirror org.apache.kafka.connect.mirror.MirrorMaker`,

@@ -25,7 +25,6 @@ async function consumeAsBilling(server: string, count: number): Promise<string[]
   return stdout.match(/^order-\d+$/gm) ?? [];
 }
 
-/** Makes the offsets of the two clusters differ, so that an untranslated one is noticed. */
 async function deleteOldest(server: string, count: number): Promise<void> {
   const admin = new Kafka({ brokers: [server], logLevel: logLevel.NOTHING }).admin();
   await admin.connect();
@@ -35,7 +34,7 @@ async function deleteOldest(server: string, count: number): Promise<void> {
   await admin.disconnect();
 }
 
-test('migration.md moves records, configs and offsets from Kafka and back', { timeout: 900_000 }, async () => {
+test('migration.md moves records, configs and a lagging group from Kafka, and back', { timeout: 900_000 }, async () => {
   vi.stubEnv('JDK_JAVA_OPTIONS', LOG_OFFSET_RESETS);
   const cluster = await ScriptCluster.create();
   onTestFinished(() => cluster.close());
@@ -58,17 +57,21 @@ test('migration.md moves records, configs and offsets from Kafka and back', { ti
     return stdout;
   };
   let orders = 0;
-  const produceAndConsume = async (server: string, count: number): Promise<void> => {
+  const produce = async (server: string, count: number): Promise<string[]> => {
     const sent = Array.from({ length: 2 * count }, () => `order-${orders++}`);
     for (const partition of [0, 1]) {
       const lines = sent.slice(partition * count, (partition + 1) * count).join('\n');
       await run(server, `produce orders --partition ${partition} --key ada --header from=shop`, lines);
     }
-    expect((await consumeAsBilling(server, sent.length)).sort()).toEqual(sent.sort());
+    return sent;
   };
+  const expectConsumed = async (server: string, sent: readonly string[]): Promise<void> =>
+    expect((await consumeAsBilling(server, sent.length)).sort()).toEqual(sent.toSorted());
+  const produceAndConsume = async (server: string, count: number): Promise<void> =>
+    expectConsumed(server, await produce(server, count));
   const recordsOf = async (server: string): Promise<string> => {
     const partitions = [0, 1].map((partition) => run(server, `consume orders --json --partition ${partition}`));
-    return (await Promise.all(partitions)).join('').replace(/"offset":\d+,/g, '');
+    return (await Promise.all(partitions)).join('');
   };
 
   await vi.waitFor(() => run(kafka, 'topics list'), SLOWLY);
@@ -76,17 +79,26 @@ test('migration.md moves records, configs and offsets from Kafka and back', { ti
   await produceAndConsume(kafka, 100);
   await deleteOldest(kafka, 50);
 
-  const forward = startMirror(page, 'to-flotilla');
-  await expect
-    .poll(page.next('topics describe').run, SLOWLY)
-    .toMatch(/^(?=.*retention\.ms\W+86400000)(?=.*compression\.type\W+lz4)(?=.*1,2,3)/s);
-  await produceAndConsume(kafka, 50);
-  const lastRecords = await page.next('--last 1').run();
-  expect(lastRecords).toBe('order-249\norder-299\n');
-  await expect.poll(page.next('--last 1').run, SLOWLY).toBe(lastRecords);
-  await vi.waitFor(page.next('groups describe').runAsShown, SLOWLY);
-  await forward.interrupt();
+  const lag = await produce(kafka, 50);
+
+  const forward = startMirror(page, 'mirror run');
+  const status = page.next('mirror status');
+  const words = (text: string): string[] => text.trim().split(/\s+/);
+  await expect.poll(async () => words(await status.run()), SLOWLY).toEqual(words(status.shown));
+  expect(await run(flotilla, 'topics describe orders')).toMatch(
+    /^(?=.*retention\.ms\W+86400000)(?=.*compression\.type\W+lz4)(?=.*1,2,3)/s,
+  );
+  const early = expectConsumed(flotilla, lag);
+  await page.next('promote --group').runAsShown();
+  await early;
+  await page.next('promote orders').runAsShown();
   expect(await recordsOf(flotilla)).toBe(await recordsOf(kafka));
+
+  await run(kafka, 'produce orders --partition 0', 'order-999');
+  await vi.waitUntil(() => forward.output().includes('flotilla mirror copy-late orders'), SLOWLY);
+  await page.next('copy-late').runAsShown();
+  await expectConsumed(flotilla, ['order-999']);
+  await forward.interrupt();
 
   const reverse = startMirror(page, 'to-kafka');
   for (const partition of [0, 1]) {
@@ -95,6 +107,8 @@ test('migration.md moves records, configs and offsets from Kafka and back', { ti
   await produceAndConsume(flotilla, 10);
   await vi.waitFor(page.next('groups describe').runAsShown, SLOWLY);
   await reverse.interrupt();
-  expect(await recordsOf(kafka)).toBe(await recordsOf(flotilla));
+  expect(await run(kafka, 'consume orders --partition 1 --json')).toBe(
+    await run(flotilla, 'consume orders --partition 1 --json'),
+  );
   await produceAndConsume(kafka, 1);
 });

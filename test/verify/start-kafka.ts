@@ -11,6 +11,12 @@ const CLUSTER_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 
 /** Starts one Apache Kafka broker for the current test, and returns its address without waiting for it to listen. */
 export async function startKafka(): Promise<string> {
+  return (await startKafkaBroker()).address;
+}
+
+export async function startKafkaBroker(
+  ...more: readonly string[]
+): Promise<{ address: string; crash(): Promise<void> }> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-kafka-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const [broker, controller] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
@@ -31,9 +37,18 @@ export async function startKafka(): Promise<string> {
     'transaction.state.log.replication.factor=1',
     'transaction.state.log.min.isr=1',
     'transaction.state.log.num.partitions=1',
+    ...more,
   ];
   writeFileSync(file, properties.join('\n'));
   await promisify(execFile)('kafka-class', ['kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file]);
-  new RunningProgram('kafka-class', ['kafka.Kafka', file]);
-  return broker!;
+  const start = (): RunningProgram => new RunningProgram('kafka-class', ['kafka.Kafka', file]);
+  let program = start();
+  return {
+    address: broker!,
+    /** Kills it, and starts it again. */
+    async crash() {
+      await program.kill();
+      program = start();
+    },
+  };
 }

@@ -25,13 +25,7 @@ const ALL: EncodableRequestOf<typeof describeAclsApi> = {
   permissionType: ANY,
 };
 
-export async function findAcls(client: KafkaClient, filter = ALL): Promise<Acl[]> {
-  const { errorCode, errorMessage, resources } = await client.ask({ api: describeAclsApi, body: filter });
-  expectNone('ACLs', errorCode, errorMessage);
-  return resources.flatMap(({ acls, ...resource }) => acls.map((acl) => namedAcl({ ...resource, ...acl })));
-}
-
-export function namedAcl(acl: {
+export interface CodedAcl {
   readonly resourceType: number;
   readonly resourceName: string;
   readonly patternType: number;
@@ -39,7 +33,19 @@ export function namedAcl(acl: {
   readonly host: string;
   readonly operation: number;
   readonly permissionType: number;
-}): Acl {
+}
+
+export async function findAcls(client: KafkaClient, filter = ALL): Promise<Acl[]> {
+  return (await findCodedAcls(client, filter)).map(namedAcl);
+}
+
+export async function findCodedAcls(client: KafkaClient, filter = ALL): Promise<CodedAcl[]> {
+  const { errorCode, errorMessage, resources } = await client.ask({ api: describeAclsApi, body: filter });
+  expectNone('ACLs', errorCode, errorMessage);
+  return resources.flatMap(({ acls, ...resource }) => acls.map((acl) => ({ ...resource, ...acl })));
+}
+
+export function namedAcl(acl: CodedAcl): Acl {
   return {
     principal: acl.principal,
     permission: codeName(PERMISSION, acl.permissionType),

@@ -1,13 +1,15 @@
 /** A running mirror. Its tasks repeat on their own, so that a slow one holds up no other. */
+
 import { type GroupReport, MIRROR, type TopicReport } from '../../admin-api/mirror.ts';
 import { runCommand } from '../admin/run-command.ts';
 import { addressOf, type Endpoint } from '../kafka-client.ts';
 import { type Clusters, expectMirrors, expectTwoClusters } from './clusters.ts';
+import { MirroredAcls } from './mirrored-acls.ts';
 import { MirroredGroups } from './mirrored-groups.ts';
 import { MirroredTopics } from './mirrored-topics.ts';
 import { PartitionKeeper } from './partition-keeper.ts';
 
-const EVERY_MS = { copies: 250, bounds: 1000, report: 1000, groups: 2000, topics: 5000 };
+const EVERY_MS = { copies: 250, bounds: 1000, report: 1000, groups: 2000, topics: 5000, acls: 10_000, schemas: 10_000 };
 export type MirrorTask = keyof typeof EVERY_MS;
 
 export interface MirrorReport {
@@ -24,6 +26,9 @@ export interface MirrorOptions {
   hasGroup(group: string): boolean;
   /** Such a topic goes on although the source has deleted or compacted what it lacks. */
   acceptsLoss(topic: string): boolean;
+  readonly copiesAcls?: boolean | undefined;
+  /** Copies the schemas that are new, and returns what it has left out. */
+  readonly copySchemas?: (() => Promise<readonly string[]>) | undefined;
   onReport(report: MirrorReport): void;
   /** Called after each run of a task. A task that has failed is repeated as usual. */
   onTask(task: MirrorTask, error: Error | undefined): void;
@@ -40,9 +45,14 @@ export async function runMirror(clusters: Clusters, options: MirrorOptions): Pro
   await topics.refresh();
   if (signal.aborted) return;
   const keeper = new PartitionKeeper(clusters, topics.byName, options.acceptsLoss);
+  const acls = options.copiesAcls ? new MirroredAcls(clusters) : undefined;
+  const notes = { acls: [] as readonly string[], schemas: [] as readonly string[] };
   async function report(): Promise<void> {
     const reports = { topics: topics.reports(), groups: groups.reports() };
-    options.onReport({ ...reports, notes: [...topics.byName.values()].flatMap(({ notes }) => notes) });
+    options.onReport({
+      ...reports,
+      notes: [...[...topics.byName.values()].flatMap((topic) => topic.notes), ...notes.acls, ...notes.schemas],
+    });
     await runCommand(target, MIRROR.report, reports);
   }
   const tasks: Record<MirrorTask, () => Promise<void>> = {
@@ -50,6 +60,12 @@ export async function runMirror(clusters: Clusters, options: MirrorOptions): Pro
     bounds: () => keeper.watchSource(),
     groups: () => groups.refresh(),
     topics: () => topics.refresh(),
+    async acls() {
+      notes.acls = (await acls?.refresh()) ?? [];
+    },
+    async schemas() {
+      notes.schemas = (await options.copySchemas?.()) ?? [];
+    },
     report,
   };
   const timers = new Map<MirrorTask, { cancel(): void }>();
@@ -68,7 +84,7 @@ export async function runMirror(clusters: Clusters, options: MirrorOptions): Pro
       target.timers.after(EVERY_MS[task], () => void run(task)),
     );
   }
-  for (const task of ['copies', 'bounds', 'groups'] as const) void run(task);
+  for (const task of ['copies', 'bounds', 'groups', 'acls', 'schemas'] as const) void run(task);
   for (const task of ['report', 'topics'] as const) schedule(task);
   await new Promise((resolve) => signal.addEventListener('abort', resolve));
   for (const timer of timers.values()) timer.cancel();

@@ -30,6 +30,9 @@ export function addMirrorCommands(program: Command): void {
       'go on with these topics although the source has removed records that they lack',
       commaList,
     )
+    .option('--acls', "follow the source's ACLs too, and name the users and quotas that cannot be copied", false)
+    .option('--schemas <URL>', 'follow the schemas of this registry too, with their ids', someText)
+    .option('--schemas-config <FILE>', 'properties for that registry, as in flotilla schemas import', someText)
     .action((options: RunOptions) =>
       withClient(options, async (client) => (await import('./run.ts')).run(client, options)),
     );

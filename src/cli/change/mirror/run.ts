@@ -1,10 +1,14 @@
 /** Runs a mirror, and prints what changes. */
+
 import type { MirrorProblem, TopicReport } from '../../../admin-api/mirror.ts';
 import type { KafkaClient } from '../../../client/kafka-client.ts';
 import { type MirrorReport, type MirrorTask, runMirror } from '../../../client/mirror/run-mirror.ts';
+import { importRegistry } from '../../../client/schemas/import-registry.ts';
+import { registryOf } from '../../../client/schemas/registry-of.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import { counted } from '../../../std/counted.ts';
 import { onInterrupt } from '../../data/on-interrupt.ts';
+import { omittedSettings, readImportSource } from '../../data/schemas/import-source.ts';
 import { print, printError, progress } from '../../terminal.ts';
 import { type SourceOptions, sourceServers, withSource } from './source-client.ts';
 
@@ -12,6 +16,9 @@ export interface RunOptions extends SourceOptions {
   readonly topics: RegExp;
   readonly groups: RegExp;
   readonly acceptLoss?: readonly string[];
+  readonly acls: boolean;
+  readonly schemas?: string;
+  readonly schemasConfig?: string;
 }
 
 const BAR_WIDTH = 24;
@@ -20,6 +27,8 @@ const TASK_FAILURES: Readonly<Record<MirrorTask, string>> = {
   bounds: 'Records that the source has deleted cannot be deleted here',
   groups: 'The groups cannot be listed',
   topics: 'New topics and configs cannot be read',
+  acls: 'The ACLs cannot be copied',
+  schemas: 'The schemas cannot be copied',
   report: 'The lag cannot be reported to the controller',
 };
 
@@ -37,6 +46,8 @@ export async function run(target: KafkaClient, options: RunOptions): Promise<voi
         hasTopic: (topic) => options.topics.test(topic),
         hasGroup: (group) => options.groups.test(group),
         acceptsLoss: (topic) => options.acceptLoss?.includes(topic) === true,
+        copiesAcls: options.acls,
+        copySchemas: () => copySchemas(target, options),
         onReport: (report) => show(report, lines),
         onTask: (task, error) => lines.problem(`task ${task}`, error && `${TASK_FAILURES[task]}. ${error.message}`),
       },
@@ -44,9 +55,23 @@ export async function run(target: KafkaClient, options: RunOptions): Promise<voi
   ).finally(removeHandler);
 }
 
+async function copySchemas(
+  target: KafkaClient,
+  { schemas: from, schemasConfig, timeout }: RunOptions,
+): Promise<string[]> {
+  if (from === undefined) return [];
+  const content = await readImportSource(target, {
+    from,
+    timeout,
+    ...(schemasConfig && { fromConfig: schemasConfig }),
+  });
+  const { warnings } = await importRegistry(registryOf(target), content, { dryRun: false, force: false });
+  return [...warnings, ...omittedSettings(content)];
+}
+
 function show({ topics, groups, notes }: MirrorReport, lines: ChangedLines): void {
   lines.problem('none', topics.length === 0 ? 'No topic of the source matches --topics yet' : undefined);
-  for (const note of notes) lines.problem(note, note);
+  for (const note of notes) lines.once(`Note: ${note}`);
   for (const report of topics) {
     const { topic, lag, lagMs, problem } = report;
     const isLate = Boolean(lag) && lagMs === null;

@@ -27,6 +27,13 @@ export function readImportSource(client: KafkaClient, source: ImportSource): Pro
   return source.fromFile === undefined ? readUrl(client, source) : readFile(source.fromFile);
 }
 
+export function omittedSettings({ unsupported }: SourceContent): string[] {
+  return [...(unsupported ?? [])].flatMap(([subject, names]) => {
+    const config = subject === '' ? 'The global config' : `The config of subject ${subject}`;
+    return names.length === 0 ? [] : `${config} is copied without ${names.join(', ')}, which Flotilla does not support`;
+  });
+}
+
 async function readUrl(client: KafkaClient, { from = '', fromConfig, timeout }: ImportSource): Promise<SourceContent> {
   const address = from.includes('://') ? from : `http://${from}`;
   if (!URL.canParse(address) || !/^https?:/.test(address))

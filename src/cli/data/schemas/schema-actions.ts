@@ -1,5 +1,4 @@
 /** What the commands of `flotilla schemas` do. */
-import type { SourceContent } from '../../../admin-api/registry-client.ts';
 import {
   type CompatibilityJson,
   registryPath,
@@ -20,7 +19,7 @@ import { SCHEMA_BYTES_MAX, type SchemaReference, type SchemaType } from '../../.
 import { sizeText } from '../../../std/size-text.ts';
 import { confirmDeletion, type DeletionOptions } from '../../confirm-deletion.ts';
 import { type Column, hint, print, printable, printError, show, style } from '../../terminal.ts';
-import type { ImportSource } from './import-source.ts';
+import { type ImportSource, omittedSettings, readImportSource } from './import-source.ts';
 
 interface Json {
   readonly json: boolean;
@@ -169,7 +168,6 @@ export async function configureSchemas(
 }
 
 export async function importSchemas(client: KafkaClient, options: ImportSource & ImportOptions & Json): Promise<void> {
-  const { readImportSource } = await import('./import-source.ts');
   const content = await readImportSource(client, options);
   const { added, warnings } = await importRegistry(registryOf(client), content, options);
   const subjects = new Set(content.versions.map(({ subject }) => subject)).size;
@@ -199,13 +197,6 @@ export async function exportSchemas(client: KafkaClient): Promise<void> {
   for (const warning of omittedSettings(content)) printError(`flotilla: ${printable(warning)}`);
   const lines = (items: readonly object[]): string => `[\n${items.map((item) => JSON.stringify(item)).join(',\n')}\n]`;
   print(`{"versions":${lines(versions)},"settings":${lines(settings)}}`);
-}
-
-function omittedSettings({ unsupported }: SourceContent): string[] {
-  return [...(unsupported ?? [])].flatMap(([subject, names]) => {
-    const config = subject === '' ? 'The global config' : `The config of subject ${subject}`;
-    return names.length === 0 ? [] : `${config} is copied without ${names.join(', ')}, which Flotilla does not support`;
-  });
 }
 
 function subjectOf({ subject, topic }: FileOptions): string {
