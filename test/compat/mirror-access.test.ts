@@ -35,8 +35,8 @@ test('ACLs follow the source, and one that was revoked here stays revoked', asyn
     expect.stringContaining('password of user ada'),
   ]);
   expect(await users()).toEqual(['User:ada', 'User:bob', 'User:eve', 'User:own']);
-  await source.flotilla(`acls remove ${rule('bob')} --yes`);
-  await target.flotilla(`acls remove ${rule('eve')} --yes`);
+  await source.flotilla(`acls remove ${rule('bob')}`);
+  await target.flotilla(`acls remove ${rule('eve')}`);
   await acls.refresh();
   expect(await users()).toEqual(['User:ada', 'User:own']);
 });

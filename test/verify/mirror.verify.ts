@@ -89,7 +89,8 @@ test('transactional, compacted and expired topics keep their offsets, and groups
     return lines.map((line) => JSON.parse(line)).sort((a, b) => a.partition - b.partition || a.offset - b.offset);
   };
   const kafka = kafkaAt([source.address]);
-  await vi.waitFor(() => run(source.address, 'topics create payments --partitions 3'), SLOWLY);
+  await vi.waitFor(() => run(source.address, 'topics list'), SLOWLY);
+  await run(source.address, 'topics create payments --partitions 3');
   await run(
     source.address,
     'topics create accounts --partitions 2 --config cleanup.policy=compact --config segment.ms=500 --config min.cleanable.dirty.ratio=0.01',
