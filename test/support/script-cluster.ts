@@ -98,8 +98,11 @@ export class ScriptCluster extends ClusterLayout {
   flotilla(args: readonly string[], input = ''): Promise<Output> {
     return new Promise((resolve) => {
       const program = builtFile('flotilla.cjs', this.root);
-      const child = execFile(process.execPath, [program, ...args], { env: this.environment }, (_, stdout, stderr) =>
-        resolve({ stdout, stderr, code: child.exitCode }),
+      const child = execFile(
+        process.execPath,
+        [program, ...args],
+        { env: this.environment, maxBuffer: 2 ** 28 },
+        (_, stdout, stderr) => resolve({ stdout, stderr, code: child.exitCode }),
       );
       child.stdin!.end(input);
     });
