@@ -1,4 +1,4 @@
-import type { MirroredTopic } from '../../admin-api/mirror.ts';
+import { MIRROR_SILENT_MS, type MirroredTopic } from '../../admin-api/mirror.ts';
 import { type Description, type MetricTable, registerGauge } from '../../broker/metrics/collected-metric.ts';
 
 export const MIRROR_METRICS: MetricTable<() => readonly MirroredTopic[]> = {
@@ -26,16 +26,21 @@ export const MIRROR_METRICS: MetricTable<() => readonly MirroredTopic[]> = {
     gauge(
       {
         name: 'mirror_lag_seconds',
-        help: 'The age of the oldest of them, plus the time since the last report',
+        help: 'The age of the oldest of them, plus the time since the last report. Absent while the source does not respond',
         watch: 'above 300',
       },
       ['following'],
-      ({ lagMs, silentMs }) => ((lagMs ?? 0) + silentMs) / 1000,
+      ({ lagMs, silentMs }) =>
+        lagMs === null && silentMs <= MIRROR_SILENT_MS ? null : ((lagMs ?? 0) + silentMs) / 1000,
     );
     gauge(
-      { name: 'mirror_stopped', help: '1 if the mirror reports a problem with the topic', watch: '1' },
+      {
+        name: 'mirror_stopped',
+        help: '1 if the mirror reports a problem with the topic. Absent while no mirror reports',
+        watch: '1',
+      },
       ['following', 'rejected'],
-      ({ problem }) => Number(problem !== null),
+      ({ problem, silentMs }) => (silentMs > MIRROR_SILENT_MS ? null : Number(problem !== null)),
     );
     gauge(
       { name: 'mirror_late_records', help: "The source's offsets from after a topic's promotion", watch: 'above 0' },
