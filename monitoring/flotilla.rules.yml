@@ -341,6 +341,55 @@ groups:
             `flotilla backup status` for the cause.
           runbook_url: docs/alerts/FlotillaBackupOld.md
 
+      - alert: FlotillaMirrorBehind
+        expr: max by (job) (flotilla_mirror_lag_seconds and flotilla_mirror_lag_records and flotilla_mirror_stopped == 0) > 300
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A mirror lags behind its source
+          description: >-
+            A mirrored topic of {{ $labels.job }} is {{ $value | humanizeDuration }} behind. Run
+            `flotilla mirror status` to see each topic.
+          runbook_url: docs/alerts/FlotillaMirrorBehind.md
+
+      # An unknown lag has no flotilla_mirror_lag_records. A silent mirror leaves only the seconds, and a silent source
+      # only flotilla_mirror_stopped.
+      - alert: FlotillaMirrorSilent
+        expr: count by (job) ((flotilla_mirror_lag_seconds or flotilla_mirror_stopped == 0) unless flotilla_mirror_lag_records)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A mirror or its source is silent
+          description: >-
+            The lag of {{ $value }} of the mirrored topics of {{ $labels.job }} is unknown. Check that
+            `flotilla mirror run` is running and reaches the source.
+          runbook_url: docs/alerts/FlotillaMirrorSilent.md
+
+      - alert: FlotillaMirrorStopped
+        expr: max by (job, topic) (flotilla_mirror_stopped) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A mirror does not copy a topic
+          description: >-
+            Topic {{ $labels.topic }} of {{ $labels.job }} does not get all that its source has. Run
+            `flotilla mirror status` for the cause.
+          runbook_url: docs/alerts/FlotillaMirrorStopped.md
+
+      - alert: FlotillaMirrorLateRecords
+        expr: max by (job, topic) (flotilla_mirror_late_records) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Records have reached the source of a promoted topic
+          description: >-
+            Topic {{ $labels.topic }} of {{ $labels.job }} lacks up to {{ $value }} of its source's records. Move their
+            producer, and run `flotilla mirror copy-late {{ $labels.topic }}`.
+          runbook_url: docs/alerts/FlotillaMirrorLateRecords.md
+
       - alert: FlotillaVersionsMixed
         expr: count by (job) (count by (job, version) (flotilla_build_info)) > 1
         for: 1d

@@ -386,6 +386,97 @@ tests:
               runbook_url: docs/alerts/FlotillaBackupOld.md
       - { alertname: FlotillaBackupOld, eval_time: 29m, exp_alerts: [] }
 
+  - name: A mirror falls behind, and catches up
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_mirror_lag_records{job="flotilla", instance="1", topic="orders"}', values: '0x5 9x20 0x5' }
+      - { series: 'flotilla_mirror_lag_seconds{job="flotilla", instance="1", topic="orders"}', values: '1x5 60+60x20 1x5' }
+      - { series: 'flotilla_mirror_stopped{job="flotilla", instance="1", topic="orders"}', values: '0x32' }
+    alert_rule_test:
+      - { alertname: FlotillaMirrorBehind, eval_time: 12m, exp_alerts: [] }
+      - alertname: FlotillaMirrorBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: flotilla, severity: warning }
+            exp_annotations:
+              summary: A mirror lags behind its source
+              description: >-
+                A mirrored topic of flotilla is 15m 0s behind. Run `flotilla mirror status` to see each topic.
+              runbook_url: docs/alerts/FlotillaMirrorBehind.md
+      - { alertname: FlotillaMirrorSilent, eval_time: 20m, exp_alerts: [] }
+      - { alertname: FlotillaMirrorBehind, eval_time: 29m, exp_alerts: [] }
+
+  - name: A mirror is killed in minute 6, and started in minute 21 while its source is down
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_mirror_lag_records{job="flotilla", instance="1", topic="orders"}', values: '0x5 stale _x24 0x5' }
+      - { series: 'flotilla_mirror_lag_seconds{job="flotilla", instance="1", topic="orders"}', values: '1x5 60+60x14 stale _x9 1x5' }
+      - { series: 'flotilla_mirror_stopped{job="flotilla", instance="1", topic="orders"}', values: '0x5 stale _x14 0x15' }
+    alert_rule_test:
+      - { alertname: FlotillaMirrorSilent, eval_time: 9m, exp_alerts: [] }
+      - alertname: FlotillaMirrorSilent
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: flotilla, severity: warning }
+            exp_annotations:
+              summary: A mirror or its source is silent
+              description: >-
+                The lag of 1 of the mirrored topics of flotilla is unknown. Check that `flotilla mirror run` is running
+                and reaches the source.
+              runbook_url: docs/alerts/FlotillaMirrorSilent.md
+      - { alertname: FlotillaMirrorBehind, eval_time: 20m, exp_alerts: [] }
+      - alertname: FlotillaMirrorSilent
+        eval_time: 23m
+        exp_alerts:
+          - exp_labels: { job: flotilla, severity: warning }
+            exp_annotations:
+              summary: A mirror or its source is silent
+              description: >-
+                The lag of 1 of the mirrored topics of flotilla is unknown. Check that `flotilla mirror run` is running
+                and reaches the source.
+              runbook_url: docs/alerts/FlotillaMirrorSilent.md
+      - { alertname: FlotillaMirrorSilent, eval_time: 32m, exp_alerts: [] }
+
+  - name: A mirror stops for one topic, and cannot start another
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_mirror_lag_records{job="flotilla", instance="1", topic="orders"}', values: '0x5 9x20 0x5' }
+      - { series: 'flotilla_mirror_lag_seconds{job="flotilla", instance="1", topic="orders"}', values: '1x5 60+60x20 1x5' }
+      - { series: 'flotilla_mirror_stopped{job="flotilla", instance="1", topic="orders"}', values: '0x5 1x20 0x5' }
+      - { series: 'flotilla_mirror_stopped{job="flotilla", instance="1", topic="stock"}', values: '_x10 1x8 stale' }
+    alert_rule_test:
+      - { alertname: FlotillaMirrorStopped, eval_time: 6m, exp_alerts: [] }
+      - { alertname: FlotillaMirrorSilent, eval_time: 18m, exp_alerts: [] }
+      - alertname: FlotillaMirrorStopped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: flotilla, topic: orders, severity: warning }
+            exp_annotations:
+              summary: A mirror does not copy a topic
+              description: >-
+                Topic orders of flotilla does not get all that its source has. Run `flotilla mirror status` for the cause.
+              runbook_url: docs/alerts/FlotillaMirrorStopped.md
+      - { alertname: FlotillaMirrorBehind, eval_time: 20m, exp_alerts: [] }
+      - { alertname: FlotillaMirrorStopped, eval_time: 29m, exp_alerts: [] }
+
+  - name: A producer still writes to the source of a promoted topic
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_mirror_late_records{job="flotilla", instance="1", topic="orders"}', values: '0x5 2x5 0x5' }
+    alert_rule_test:
+      - { alertname: FlotillaMirrorLateRecords, eval_time: 5m, exp_alerts: [] }
+      - alertname: FlotillaMirrorLateRecords
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: flotilla, topic: orders, severity: warning }
+            exp_annotations:
+              summary: Records have reached the source of a promoted topic
+              description: >-
+                Topic orders of flotilla lacks up to 2 of its source's records. Move their producer, and run
+                `flotilla mirror copy-late orders`.
+              runbook_url: docs/alerts/FlotillaMirrorLateRecords.md
+      - { alertname: FlotillaMirrorLateRecords, eval_time: 13m, exp_alerts: [] }
+
   - name: An upgrade is not finished
     interval: 5m
     input_series:
