@@ -4,12 +4,14 @@ import { parseLink } from '../links.ts';
 import { sentenceOf } from '../sentence-of.ts';
 import { Wakeup } from '../wakeup.ts';
 import { POLL_MS } from '../watch/poll.ts';
+import { isMirroring } from './mirror-view.ts';
 import { viewOf } from './views.ts';
 
 export interface Shell extends Settings {
   readonly user: string | undefined;
   /** Shown beside the page names in the navigation. */
   readonly counts: Readonly<Record<string, number | undefined>>;
+  readonly isMirroring: boolean;
   readonly outage: { readonly sinceMs: number; readonly retryMs: number; readonly reason: string } | undefined;
   /** When the data was read, if the poll after that is overdue. */
   readonly lateSinceMs: number | undefined;
@@ -100,6 +102,7 @@ function shellOf({ settings, user, watch: { picture, outage, isLate } }: Context
       groups: picture?.history.groups.size,
       brokers: picture?.look.brokers.length,
     },
+    isMirroring: picture !== undefined && isMirroring(picture),
     outage: outage && {
       sinceMs: outage.sinceMs,
       retryMs: POLL_MS,

@@ -5,11 +5,12 @@ import type { ViewContext } from './view.ts';
 import { writing } from './writing.ts';
 
 export function topicView(context: ViewContext) {
-  const { query, storage, history } = context;
+  const { query, storage, held, history } = context;
   const topic = requireTopic(context, query.name);
   const readers = slowestReaders(history, nameOf);
   return {
     ...topicFacts(topic, context),
+    isMirror: held.topics.has(topic.name),
     storageAtMs: storage.atMs,
     writing: writing(context, topic.name),
     readers: groupRows(history, topic.name),

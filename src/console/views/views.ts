@@ -7,6 +7,7 @@ import { groupsView } from './groups-view.ts';
 import { jobsView } from './jobs-view.ts';
 import { lakeView } from './lake-view.ts';
 import { messagesView } from './messages-view.ts';
+import { mirrorView } from './mirror-view.ts';
 import { overviewView } from './overview-view.ts';
 import { problemsView } from './problems-view.ts';
 import { schedulesView } from './schedules-view.ts';
@@ -35,6 +36,7 @@ export const VIEWS = {
   brokers: { data: brokersView },
   cluster: { data: clusterView, everyMs: 1000 },
   lake: { data: lakeView },
+  mirror: { data: mirrorView },
   access: { data: accessView },
 } satisfies Record<string, View>;
 

@@ -16,6 +16,7 @@ export const DISK_WARNING_MS = DAY_MS;
 /** The console finds these itself, with its own threshold and with links to the records. */
 const SEEN_BY_CONSOLE = ['group-stuck', 'group-without-offsets', 'queue-paused'];
 const TO_BROKERS = [{ text: 'View the brokers', href: link('brokers') }];
+const TO_MIRROR = [{ text: 'View the mirror', href: link('mirror') }];
 
 export function brokerProblems(look: Poll, history: History): Problem[] {
   const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))].filter(
@@ -43,6 +44,7 @@ function problemOf(finding: Finding, { groups }: History): Problem {
       cause: `${cause}. This affects ${names}`,
       buttons: [{ text: 'View the group', href: groupLink(group) }],
     }),
+    ...(code.startsWith('mirror-') && { cause, buttons: TO_MIRROR }),
     // The finding points to the command line for the reasons, which the console shows itself.
     ...(code === 'queue-jobs-dying' && dyingAdvice(group!, groups.get(group!)?.keepsDeadJobs ?? false)),
     ...(code === 'queue-jobs-failing' && failingAdvice(group!)),

@@ -8,6 +8,7 @@ import { groupProblems } from './group-problems.ts';
 import { History } from './history.ts';
 import { Journal } from './journal.ts';
 import { BACKGROUND_POLL_MS, POLL_MS, type Poll, pollCluster } from './poll.ts';
+import { type Held, heldIn } from './poll-mirror.ts';
 import type { Head } from './position-track.ts';
 import { byUrgency, type Problem } from './problem.ts';
 import { pollStorage, STORAGE_MS, type Storage } from './storage.ts';
@@ -16,6 +17,7 @@ import { pollStorage, STORAGE_MS, type Storage } from './storage.ts';
 export interface ClusterSnapshot {
   readonly look: Poll;
   readonly storage: Storage;
+  readonly held: Held;
   readonly history: History;
   readonly journal: Journal;
   readonly problems: readonly Problem[];
@@ -136,7 +138,9 @@ export class ClusterWatch {
     const history = this.#history;
     const look = await pollCluster(this.#client);
     const storage = await this.#storageFor(look);
+    const held = typeof look.mirror === 'string' ? storage.held : heldIn(look.mirror);
     history.see(look);
+    for (const [name, track] of history.groups) track.awaitsPromotion = held.groups.has(name);
     if (storage !== this.picture?.storage)
       for (const [id, track] of history.brokers) track.seeDisk(look.atMs, storage.disks.get(id));
     await Promise.all([this.#readHeads(), this.#checkDeadLetterTopics()]);
@@ -146,13 +150,13 @@ export class ClusterWatch {
     const observed = [...history.groups.values()].flatMap(groupProblems).filter(({ key }) => !keys.has(key));
     const problems = [...diagnosed, ...observed].sort(byUrgency);
     this.journal.see(look, problems, history.groups);
-    return { look, storage, history, journal: this.journal, problems };
+    return { look, storage, held, history, journal: this.journal, problems };
   }
 
   async #storageFor(look: Poll): Promise<Storage> {
     const last = this.picture;
-    const shape = ({ partitions, brokers }: Poll): string =>
-      `${partitions.length} ${partitions.filter(({ end }) => end).length} ${brokers.map(({ state }) => state)}`;
+    const shape = ({ partitions, brokers, mirror }: Poll): string =>
+      `${partitions.length} ${partitions.filter(({ end }) => end).length} ${brokers.map(({ state }) => state)} ${typeof mirror}`;
     const isValid =
       last !== undefined && Math.abs(look.atMs - last.storage.atMs) < STORAGE_MS && shape(last.look) === shape(look);
     if (isValid && !this.#isStorageDue) return last.storage;

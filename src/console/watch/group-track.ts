@@ -28,6 +28,7 @@ export type Outlook =
   | {
       readonly kind:
         | 'paused'
+        | 'mirrored'
         | 'checking'
         | 'dying'
         | 'failing'
@@ -67,6 +68,8 @@ export class GroupTrack {
   acceptedAtMs = Number.NEGATIVE_INFINITY;
   /** Whether the share group has a dead-letter topic. It is checked only while its jobs die. */
   keepsDeadJobs = false;
+  /** A mirror sets its offsets, and its consumers cannot join. */
+  awaitsPromotion = false;
   readonly #uncommitted = new UncommittedTrack();
   #stuckAfterMs = 0;
   #partitions = new Map<string, TrackedPartition>();
@@ -124,7 +127,7 @@ export class GroupTrack {
     this.#uncommitted.see(group, { atMs, topics }, RESTART_MS);
     this.group = group;
     this.#atMs = atMs;
-    if (hasRun) this.#ranAtMs = atMs;
+    if (hasRun && !this.awaitsPromotion) this.#ranAtMs = atMs;
   }
 
   /** The partitions whose next records have to be read, topic by topic. */
@@ -185,7 +188,7 @@ export class GroupTrack {
 
   /** Where the group is stuck or has stopped. If there are several, commits do not show which record is to blame. */
   get stops(): Position[] {
-    if (this.isShareGroup) return [];
+    if (this.isShareGroup || this.awaitsPromotion) return [];
     const stuck = this.positions.filter(({ isStuck }) => isStuck);
     return this.group.isRunning || stuck.length > 0 ? stuck : this.positions.filter(({ lag }) => lag > 0);
   }
@@ -196,6 +199,7 @@ export class GroupTrack {
     const uncommitted = inTopic(this.uncommitted, topic);
     const shares = inTopic(this.group.shares ?? [], topic);
     if (!this.isCurrent) return { kind: 'no-coordinator' };
+    if (this.awaitsPromotion) return { kind: 'mirrored' };
     if (this.group.shares === null) return { kind: 'no-leader' };
     const hold = holdIn(this.group.shares ?? []);
     if (hold === 'pause') return { kind: 'paused' };

@@ -18,6 +18,7 @@ function see(history: History, second: number, end: number | undefined, changes:
     groups: [{ name: 'g', coordinator: 1, isRunning: true, members: 1, offsets }],
     mayLackGroups: false,
     exports: [{ topic: 't', lagMs: 7 } as Export],
+    mirror: 'unsupported',
     findings: [],
     ...changes,
   });

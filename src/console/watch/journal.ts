@@ -52,7 +52,7 @@ export class Journal {
 /** A new leader knows none of a queue's failures, so only a success shows that they have ended. */
 function hasRecovered(track: GroupTrack, sinceMs: number): boolean {
   if (track.isShareGroup && track.acceptedAtMs < sinceMs) return false;
-  return ['keeps-up', 'catches-up', 'limited'].includes(track.outlook().kind);
+  return ['keeps-up', 'catches-up', 'limited', 'mirrored'].includes(track.outlook().kind);
 }
 
 function* changes(before: Poll, now: Poll): Generator<string> {

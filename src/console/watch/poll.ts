@@ -4,19 +4,22 @@ import type { BrokerStatus } from '../../admin-api/doctor.ts';
 import { DOCTOR } from '../../admin-api/doctor.ts';
 import type { Finding } from '../../admin-api/finding.ts';
 import type { Export } from '../../admin-api/lake.ts';
+import type { MirrorStatus } from '../../admin-api/mirror.ts';
 import { type CommittedOffset, committedOffsetsAt } from '../../client/admin/group-positions.ts';
 import { assignedPartitions, listGroupsOf } from '../../client/admin/groups.ts';
 import { exportsOf } from '../../client/admin/lake.ts';
 import { isResendGroup } from '../../client/admin/resend-group.ts';
 import { runCommand } from '../../client/admin/run-command.ts';
 import type { SharePosition } from '../../client/admin/share-offsets.ts';
-import { speaksToFlotilla } from '../../client/feature-level.ts';
+import { readFeatureLevel } from '../../client/feature-level.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { listOffsets } from '../../client/list-offsets.ts';
 import { diagnoseCluster } from '../../client/operations/diagnose-cluster.ts';
 import type { TopicPartition } from '../../client/topic-partition.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { describeGroupsApi } from '../../kafka-protocol/messages/describe-groups.ts';
+import { FLOOR_LEVEL, LEVEL } from '../../std/feature-level.ts';
+import { type MirrorGap, mirrorStatusAt } from './poll-mirror.ts';
 import { pollShareGroups } from './poll-share-groups.ts';
 
 export const POLL_MS = 5000;
@@ -80,6 +83,7 @@ export interface Poll {
   /** Whether a coordinator is offline or did not respond. */
   readonly mayLackGroups: boolean;
   readonly exports: readonly Export[];
+  readonly mirror: MirrorStatus | MirrorGap;
   /** The findings of `flotilla doctor`. Undefined if no broker provides them. */
   readonly findings: readonly Finding[] | undefined;
 }
@@ -95,11 +99,13 @@ export function isComplete({ brokers, partitions, topics, findings, mayLackGroup
 /** Rejects only if no broker responds. */
 export async function pollCluster(client: KafkaClient): Promise<Poll> {
   const metadata = await client.metadata(null);
-  const isFlotilla = await speaksToFlotilla(client);
+  const levels = await readFeatureLevel(client);
+  const isFlotilla = levels.highest >= FLOOR_LEVEL;
+  const hasMirrors = levels.before >= LEVEL.mirrors;
   const topics = metadata.topics.map(topicOf).sort((a, b) => (a.name < b.name ? -1 : 1));
   const answers = await Promise.all(
     metadata.brokers.map(async ({ nodeId: id, host, port, rack }) => {
-      const [groups, status, findings] = await Promise.all([
+      const [groups, status, findings, mirror] = await Promise.all([
         groupsOf(client, id).catch(() => undefined),
         isFlotilla ? runCommand(client, DOCTOR.status, {}, id).catch(() => undefined) : undefined,
         isFlotilla
@@ -107,12 +113,14 @@ export async function pollCluster(client: KafkaClient): Promise<Poll> {
               .then(({ problems }) => problems)
               .catch(() => undefined)
           : undefined,
+        hasMirrors && id === metadata.controllerId ? mirrorStatusAt(client, id) : undefined,
       ]);
       const state = (groups ?? status) === undefined ? 'silent' : 'up';
       const lake = status && (await exportsOf(client, id).catch(() => undefined));
       return {
         groups,
         lake,
+        mirror,
         broker: { id, state, address: `${host}:${port}`, rack, status, findings } satisfies Broker,
       };
     }),
@@ -143,6 +151,7 @@ export async function pollCluster(client: KafkaClient): Promise<Poll> {
       answers.some(({ groups }) => groups === undefined) ||
       coordinating.some(({ leader }) => brokers.get(leader)?.state !== 'up'),
     exports: answers.flatMap(({ lake }) => lake?.exports ?? []),
+    mirror: hasMirrors ? (answers.find(({ mirror }) => mirror)?.mirror ?? 'no-controller') : 'unsupported',
     groups: [...new Map(answers.flatMap(({ groups = [] }) => groups).map((group) => [group.name, group])).values()],
   };
 }

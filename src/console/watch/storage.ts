@@ -6,6 +6,7 @@ import { describeConfigsApi } from '../../kafka-protocol/messages/describe-confi
 import { describeLogDirsApi } from '../../kafka-protocol/messages/describe-log-dirs.ts';
 import { sum } from '../sum.ts';
 import type { Poll } from './poll.ts';
+import { type Held, heldByConfigs } from './poll-mirror.ts';
 
 export const STORAGE_MS = 60_000;
 const TOPIC_RESOURCE = 2;
@@ -24,6 +25,8 @@ export interface Storage {
   /** `sizes` and `starts` are keyed by `nameOf` the partition. A size is that of one replica. */
   readonly sizes: ReadonlyMap<string, number>;
   readonly starts: ReadonlyMap<string, number | null>;
+  /** Empty unless the mirror's status is missing. */
+  readonly held: Held;
   /** The remaining maps are keyed by topic. */
   readonly recordBytes: ReadonlyMap<string, number>;
   readonly retentions: ReadonlyMap<string, Retention>;
@@ -48,9 +51,10 @@ export async function pollStorage(client: KafkaClient, look: Poll): Promise<Stor
       disks.set(id, { totalBytes, freeBytes: sum(results, (each) => each.usableBytes), bytesByTopic });
   }
   const led = look.partitions.filter(({ end }) => end);
-  const [offsets, settings] = await Promise.all([
+  const [offsets, settings, held] = await Promise.all([
     listOffsets(client, led, 'earliest'),
     settingsOf(client, [...new Set(look.partitions.map(({ topic }) => topic))]),
+    heldByConfigs(client, look),
     Promise.allSettled(look.brokers.filter(({ state }) => state === 'up').map(({ id }) => measure(id))),
   ]);
   const starts = new Map(led.map((each, i) => [nameOf(each), offsets[i] ?? null]));
@@ -59,7 +63,7 @@ export async function pollStorage(client: KafkaClient, look: Poll): Promise<Stor
     const records = sum(partitions, (each) => each.end && each.end - (starts.get(nameOf(each)) ?? 0));
     if (records > 0) recordBytes.set(name, sum(partitions, (each) => sizes.get(nameOf(each))) / records);
   }
-  return { atMs: look.atMs, disks, sizes, starts, recordBytes, ...settings };
+  return { atMs: look.atMs, disks, sizes, starts, held, recordBytes, ...settings };
 }
 
 async function settingsOf(

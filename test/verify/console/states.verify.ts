@@ -66,6 +66,8 @@ const EXPECTED: Record<Exclude<PageName, 'jobs' | 'find-jobs'>, Expected> = {
     normal: /All \d+ partitions have a leader/,
     huge: /All 1,\d+ partitions/,
   },
+  // Mirrored topics are in mirror.verify.ts.
+  mirror: { empty: 'Nothing is mirrored', normal: 'Nothing is mirrored', huge: 'Nothing is mirrored' },
   // Clusters that have a lake, and users, are in lake.verify.ts and access.verify.ts.
   lake: { empty: 'iceberg.warehouse', normal: 'iceberg.warehouse', huge: 'iceberg.warehouse' },
   access: { empty: 'Anyone who can connect', normal: 'Anyone who can connect', huge: 'Anyone who can connect' },

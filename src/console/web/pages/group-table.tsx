@@ -112,6 +112,7 @@ export function Outlook({ outlook, level, isShareGroup }: GroupRow) {
         failing: 'Every attempt fails',
         retrying: 'Retrying failed jobs',
         paused: 'Paused',
+        mirrored: 'Awaits promotion',
         checking: 'Checking its progress',
         'keeps-up': 'Keeping up',
         'no-coordinator': 'No coordinator',

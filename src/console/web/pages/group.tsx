@@ -35,7 +35,8 @@ export function Group({ data, query }: PageProps<'group'>) {
   // A reset that waits for the members to stop must outlast their partitions.
   const hadPartitions = useRef(false);
   hadPartitions.current ||= data.partitions.length > 0;
-  const canReset = !useShell().isReadOnly && hadPartitions.current;
+  const isMirrored = outlook.kind === 'mirrored';
+  const canReset = !useShell().isReadOnly && hadPartitions.current && !isMirrored;
   const isLagKnown = outlook.kind !== 'no-coordinator' && outlook.kind !== 'no-leader';
   const deletion = (
     <DeleteDialog
@@ -70,7 +71,7 @@ export function Group({ data, query }: PageProps<'group'>) {
               : `${outlook.kind === 'uncommitted' ? 'up to ' : ''}${counted(lag, 'offset')} behind`),
           scheduled > 0 && `${whole(scheduled)} scheduled for later`,
           ...(share?.settings?.limits ? limitTexts(share.settings.limits) : []),
-          members === 0 && outlook.kind !== 'paused'
+          members === 0 && outlook.kind !== 'paused' && !isMirrored
             ? 'resumes when its application starts'
             : members && counted(members, 'member'),
           `coordinator: broker ${data.coordinator}`,
@@ -94,12 +95,18 @@ export function Group({ data, query }: PageProps<'group'>) {
             Reset offsets…
           </a>
         )}
-        {members === 0 && (
+        {members === 0 && !isMirrored && (
           <ChangeButton class="b risk" opens={deletion}>
             Delete…
           </ChangeButton>
         )}
       </Head>
+      {isMirrored && (
+        <p class="partial">
+          This group's offsets come from a <a href="/mirror">mirror</a>. Consumers that start here wait until it is
+          promoted.
+        </p>
+      )}
       {problems.length > 0 && (
         <Section title={share ? 'Problems' : 'Why'}>
           <ProblemList problems={problems} />

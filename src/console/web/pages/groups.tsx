@@ -11,6 +11,7 @@ const FACTS = [
   [['checking', 'behind', 'falls-behind'], 'is behind', 'are behind'],
   [['limited'], 'is at a limit', 'are at a limit'],
   [['paused'], 'is paused', 'are paused'],
+  [['mirrored'], 'awaits promotion', 'await promotion'],
   [['no-offsets'], 'has committed nothing', 'have committed nothing'],
   [['uncommitted'], 'lacks a first commit', 'lack a first commit'],
   [['retrying'], 'retries jobs', 'retry jobs'],

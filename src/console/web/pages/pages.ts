@@ -9,6 +9,7 @@ import { Groups } from './groups.tsx';
 import { Jobs } from './jobs.tsx';
 import { Lake } from './lake.tsx';
 import { Messages } from './messages.tsx';
+import { Mirror } from './mirror.tsx';
 import { Overview } from './overview.tsx';
 import type { PageProps } from './page-props.ts';
 import { Problems } from './problems.tsx';
@@ -47,6 +48,7 @@ export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
   brokers: { title: 'Brokers', View: Brokers, rail: { section: 3, letter: 'b' } },
   cluster: { title: 'Cluster', View: Cluster, rail: { section: 3, letter: 'c' }, hasColumns: true },
   lake: { title: 'Lake and tiering', View: Lake, rail: { section: 3, letter: 'l' } },
+  mirror: { title: 'Mirror', View: Mirror, rail: { section: 3, letter: 'i' } },
   access: { title: 'Access', View: Access, rail: { section: 4, letter: 'a' } },
 };
 

@@ -53,7 +53,7 @@ const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
 ];
 
 export function Topic({ data }: PageProps<'topic'>) {
-  const { name: topic, partitions, readers, retention } = data;
+  const { name: topic, partitions, readers, retention, isMirror } = data;
   const offsets = sum(partitions, ({ start = 0, end = start }) => end - start);
   const { answer: newest, error } = useAnswer('newestRecords', { topic }, offsets);
   const outcomes = useOutcomes(topic, newest ?? []);
@@ -75,19 +75,21 @@ export function Topic({ data }: PageProps<'topic'>) {
         facts={[
           counted(partitions.length, 'partition'),
           `on ${counted(partitions[0]?.replicas.length ?? 0, 'broker')} each, ${health}`,
-          retention !== undefined && `kept ${keptFor(retention)}`,
+          isMirror ? 'kept as long as on the source' : retention !== undefined && `kept ${keptFor(retention)}`,
           size,
         ]}
       >
         <a class="b go" href={link('messages', { topic })}>
           Search or watch messages
         </a>
-        <ChangeButton
-          class="b"
-          opens={<WriteRecord topic={topic} partitions={partitions.length} readers={readers.length} />}
-        >
-          Write a record…
-        </ChangeButton>
+        {!isMirror && (
+          <ChangeButton
+            class="b"
+            opens={<WriteRecord topic={topic} partitions={partitions.length} readers={readers.length} />}
+          >
+            Write a record…
+          </ChangeButton>
+        )}
         <ChangeButton class="b risk" opens={<EmptyTopic topic={topic} />}>
           Empty…
         </ChangeButton>
@@ -95,10 +97,17 @@ export function Topic({ data }: PageProps<'topic'>) {
           Delete…
         </ChangeButton>
       </Head>
+      {isMirror && (
+        <p class="partial">
+          This topic is a <a href="/mirror">mirror</a>. Producers can write to it once it is promoted.
+        </p>
+      )}
       <div class="cols">
         <Section title="Newest records" aside={<a href={link('messages', { topic })}>All, or live</a>}>
           <Refusal text={error} />
-          {newest?.length === 0 ? (
+          {newest?.length === 0 && isMirror ? (
+            <p class="note">No records.</p>
+          ) : newest?.length === 0 ? (
             <div class="fields">
               <p>No records. Run this, then type one record per line:</p>
               <Command words={['produce', { operand: topic }]} />

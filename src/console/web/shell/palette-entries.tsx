@@ -24,7 +24,10 @@ export interface Entry {
 }
 
 const MATCHES_MAX = 10;
-const PAGE_WORDS: Readonly<Record<string, readonly string[]>> = { schedules: ['cron', 'repeating', 'ticks'] };
+const PAGE_WORDS: Readonly<Record<string, readonly string[]>> = {
+  schedules: ['cron', 'repeating', 'ticks'],
+  mirror: ['migration', 'promote', 'standby'],
+};
 const LIST_WORDS: Readonly<Record<StateWithList, readonly string[]>> = {
   running: ['active'],
   retrying: ['backoff', 'failing', 'failed'],

@@ -12,7 +12,8 @@ import { nextTheme, theme } from './theme.ts';
 import { useShell } from './use-frame.ts';
 
 export function Rail({ current }: { current: string }) {
-  const { name, counts, user, isReadOnly } = useShell();
+  const { name, counts, user, isReadOnly, isMirroring } = useShell();
+  const entries = RAIL.filter(({ page }) => page !== 'mirror' || isMirroring || page === current);
   useEffect(() => {
     // On a phone the navigation scrolls horizontally, so keep the current entry in view.
     const row = document.querySelector('nav')!;
@@ -34,17 +35,21 @@ export function Rail({ current }: { current: string }) {
         Find anything <kbd>{PALETTE_KEY}</kbd>
       </button>
       <nav aria-label="Pages">
-        {[...new Set(RAIL.map(({ section }) => section))].map((section) => (
+        {[...new Set(entries.map(({ section }) => section))].map((section) => (
           <ul key={section}>
-            {RAIL.filter((entry) => entry.section === section).map(({ page, title, letter }) => (
-              <li key={page}>
-                <a href={link(page)} aria-current={page === current ? 'page' : undefined}>
-                  {title}
-                  {counts[page] ? <span class={page === 'problems' ? 'n act' : 'n'}>{whole(counts[page])}</span> : null}
-                  <kbd>{letter}</kbd>
-                </a>
-              </li>
-            ))}
+            {entries
+              .filter((entry) => entry.section === section)
+              .map(({ page, title, letter }) => (
+                <li key={page}>
+                  <a href={link(page)} aria-current={page === current ? 'page' : undefined}>
+                    {title}
+                    {counts[page] ? (
+                      <span class={page === 'problems' ? 'n act' : 'n'}>{whole(counts[page])}</span>
+                    ) : null}
+                    <kbd>{letter}</kbd>
+                  </a>
+                </li>
+              ))}
           </ul>
         ))}
       </nav>
