@@ -5,8 +5,8 @@ import { nameOf } from '../../client/topic-partition.ts';
 import { describeConfigsApi } from '../../kafka-protocol/messages/describe-configs.ts';
 import { describeLogDirsApi } from '../../kafka-protocol/messages/describe-log-dirs.ts';
 import { sum } from '../sum.ts';
+import { type Held, heldByConfigs } from './held.ts';
 import type { Poll } from './poll.ts';
-import { type Held, heldByConfigs } from './poll-mirror.ts';
 
 export const STORAGE_MS = 60_000;
 const TOPIC_RESOURCE = 2;
