@@ -4,7 +4,7 @@ import {
   type MirroredTopic,
   type MirrorProblem,
 } from '../../admin-api/mirror.ts';
-import { counted, duration, listed } from '../format.ts';
+import { counted, duration } from '../format.ts';
 import type { ClusterSnapshot } from '../watch/cluster-watch.ts';
 import type { MirrorGap } from '../watch/poll-mirror.ts';
 import { byUrgency, type Problem } from '../watch/problem.ts';
@@ -72,7 +72,7 @@ function silence(topics: readonly MirroredTopic[]): Problem[] {
     {
       key: 'silent',
       level: 'act',
-      title: `No mirror copies ${listed(silent.map(({ topic }) => `\`${topic}\``))}`,
+      title: `No mirror copies ${counted(silent.length, 'topic')}`,
       cause: `None has reported for ${duration(Math.min(...silent.map(({ silentMs }) => silentMs)))}`,
       consequence: "New records and the groups' new offsets stay on the source",
       remedy: 'Start `flotilla mirror run` again. If the source is gone, promote with `--force`',

@@ -131,7 +131,7 @@ describe('the mirror on an open cluster', () => {
     await sees(problems, /offsets of group mailer\s+Cause\. It exists here already\.\s+If.*View the mirror/s);
 
     clearInterval(reporting);
-    await sees(page, 'No mirror copies');
+    await sees(page, 'No mirror copies 4 topics');
     expect(await rowOf(page, 'carts').innerText()).toMatch(/No report\s+unknown\s+unknown/);
     expect(await rowOf(page, 'orders').innerText()).toMatch(/Promoted.*unknown/s);
     await lookOver(page, 'mirror-silent');
@@ -158,6 +158,9 @@ describe('the mirror on a secure cluster', () => {
     await page.getByLabel('User').fill('alice');
     await page.getByLabel('Password').pressSequentially(`${alice}\n`);
     await sees(page, 'Shown only to users who may see the cluster');
+    await page.route('**/assets/mirror-*', (route) => route.abort());
+    await page.reload();
+    await sees(page, 'This page could not be loaded');
     await page.goto('/topic?name=orders');
     await sees(page, /This topic is a mirror.*Awaits promotion/s);
     expect(await page.locator('main').innerText()).not.toContain('flotilla produce');

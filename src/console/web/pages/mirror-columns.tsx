@@ -32,12 +32,20 @@ export const TOPICS: readonly Column<MirrorRow>[] = [
     cell: ({ name, hasPage, source }) => (
       <>
         <Name text={name} {...(hasPage && { href: topicLink(name) })} />
-        {source && <small class="under for-w">from {source}</small>}
+        {source && <small class="under for-w nw">from {source}</small>}
       </>
     ),
     sortBy: ({ name }) => name,
   },
-  { title: 'Source', class: 'w', cell: ({ source }) => <span title={source}>{source || '–'}</span> },
+  {
+    title: 'Source',
+    class: 'w',
+    cell: ({ source }) => (
+      <span class="under nw" title={source}>
+        {source || '–'}
+      </span>
+    ),
+  },
   {
     title: 'State',
     cell: (row) => (
@@ -143,12 +151,14 @@ function Promote({ name, words, children }: { name: string; words: readonly Word
       }
       cancel="Close"
     >
-      <p>{children}</p>
-      <Command words={['mirror', 'promote', ...words]} />
-      <p class="note">
-        The console has no access to the source. If that needs TLS or SASL, add <code>--from</code> and{' '}
-        <code>--from-config</code>.
-      </p>
+      <div class="fields">
+        <p>{children}</p>
+        <Command words={['mirror', 'promote', ...words]} />
+        <p class="note">
+          The console has no access to the source. If that needs TLS or SASL, add <code class="nw">--from</code> and{' '}
+          <code class="nw">--from-config</code>.
+        </p>
+      </div>
     </Dialog>
   );
   return (

@@ -1,15 +1,13 @@
 import type { FunctionComponent } from 'preact';
 import type { PageName } from '../../views/views.ts';
-import { Access } from './access.tsx';
 import { Brokers } from './brokers.tsx';
 import { Cluster } from './cluster.tsx';
 import { FindJobs } from './find-jobs.tsx';
 import { Group } from './group.tsx';
 import { Groups } from './groups.tsx';
 import { Jobs } from './jobs.tsx';
-import { Lake } from './lake.tsx';
 import { Messages } from './messages.tsx';
-import { Mirror } from './mirror.tsx';
+import { onDemand } from './on-demand.tsx';
 import { Overview } from './overview.tsx';
 import type { PageProps } from './page-props.ts';
 import { Problems } from './problems.tsx';
@@ -30,6 +28,10 @@ export interface Page<Name extends PageName> {
   /** The layout of the loading skeleton. */
   readonly hasColumns?: boolean;
 }
+
+const Access = onDemand(async () => (await import('./access.tsx')).Access);
+const Lake = onDemand(async () => (await import('./lake.tsx')).Lake);
+const Mirror = onDemand(async () => (await import('./mirror.tsx')).Mirror);
 
 export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
   overview: { title: 'Overview', View: Overview, rail: { section: 1, letter: 'o' }, hasColumns: true },
