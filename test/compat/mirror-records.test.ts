@@ -1,6 +1,9 @@
 /** What a mirror copies, and when it stops. */
+
 import { CompressionTypes } from 'kafkajs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { TIMED_OUT } from '../../src/client/connection.ts';
+import { readPartitions } from '../../src/client/consumer/read-partitions.ts';
 import { requireOffsets } from '../../src/client/list-offsets.ts';
 import { partitionsOf } from '../../src/client/topic-partition.ts';
 import { MirrorPair, type Side, SOON } from '../support/mirror-pair.ts';
@@ -159,4 +162,18 @@ test('a mirrored topic keeps what the source keeps, and what its workers need', 
   end.resolve();
   await expect.poll(() => boundsOf(target, 'kept'), SOON).toEqual([[2], [2]]);
   await stop();
+});
+
+test('a link that is too slow for large responses still delivers', async () => {
+  await source.send('far', ['a']);
+  const client = source.client();
+  const fetcher = source.client();
+  const askOnce = fetcher.askOnce.bind(fetcher);
+  vi.spyOn(client, 'fork').mockReturnValue(fetcher);
+  vi.spyOn(fetcher, 'askOnce').mockImplementation((endpoint, question, timeoutMs) => {
+    const { maxBytes = 0 } = question.body as { maxBytes?: number };
+    return maxBytes > 200_000 ? Promise.reject(TIMED_OUT) : askOnce(endpoint, question, timeoutMs);
+  });
+  const pieces = await Array.fromAsync(readPartitions(client, [{ topic: 'far', partition: 0, from: 0, to: 1 }]));
+  expect(pieces).toMatchObject([{ records: [{ offset: 0 }] }]);
 });

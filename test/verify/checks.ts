@@ -281,6 +281,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
       'group-limits',
       'cluster',
       'lake',
+      'mirror',
       'access',
       'schemas',
     ].map((name) => `console/${name}.verify.ts`),

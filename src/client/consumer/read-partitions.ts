@@ -2,9 +2,11 @@
  * Reads offset ranges in order within each partition, across leader changes. Each leader has one Fetch in flight, and
  * the next is sent only after the caller has consumed the records. Skipped offsets are reported as a `problem`.
  */
+
 import type { DecodedResponseOf } from '../../kafka-protocol/api.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../kafka-protocol/messages/fetch.ts';
+import { TIMED_OUT } from '../connection.ts';
 import { isFinalError, type KafkaClient } from '../kafka-client.ts';
 import { attemptMs, errorOf, findLeaders, type Leader } from '../leaders.ts';
 import { ISOLATION_LEVELS, type Isolation, requireOffsets } from '../list-offsets.ts';
@@ -27,7 +29,8 @@ export interface ReadOptions {
 type Cut<Own> = (fetched: Fetched, range: ReadRange) => Iterable<Own>;
 
 const PARTITION_BYTES = 2 ** 20;
-const RESPONSE_BYTES = 8 * 2 ** 20;
+/** After a timeout, responses shrink, so that a slow link still delivers them. They then grow back. */
+const RESPONSE_BYTES = { min: 64 * 1024, max: 8 * 2 ** 20, shrink: 8, growth: 1.25 };
 const WAIT_MS = 500;
 /** The last version that uses topic names instead of ids. */
 export const FETCH_VERSION = 12;
@@ -91,6 +94,7 @@ class Reading<Own extends Pick<Piece, 'next'>> {
   readonly #cursors: Set<Cursor>;
   readonly #busyBrokers = new Set<number>();
   readonly #ended: Attempt[] = [];
+  #responseBytes = RESPONSE_BYTES.max;
   #wake = (): void => {};
 
   constructor(client: KafkaClient, ranges: readonly ReadRange[], options: ReadOptions, cut: Cut<Own>) {
@@ -132,8 +136,16 @@ class Reading<Own extends Pick<Piece, 'next'>> {
     this.#busyBrokers.add(broker);
     const asked = broker === NO_LEADER ? this.#locate(cursors) : this.#fetch(cursors);
     const outcomes = await asked.catch((error: Error) => cursors.map(() => error));
-    this.#ended.push({ broker, cursors, outcomes, tookMs: clock.monotonicMs() - startedMs });
+    const tookMs = clock.monotonicMs() - startedMs;
+    if (broker !== NO_LEADER) this.#fitResponses(outcomes[0] === TIMED_OUT, tookMs);
+    this.#ended.push({ broker, cursors, outcomes, tookMs });
     this.#wake();
+  }
+
+  #fitResponses(hasTimedOut: boolean, tookMs: number): void {
+    const { min, max, shrink, growth } = RESPONSE_BYTES;
+    if (hasTimedOut) this.#responseBytes = Math.max(min, this.#responseBytes / shrink);
+    else if (tookMs < attemptMs(this.#client) / 2) this.#responseBytes = Math.min(max, this.#responseBytes * growth);
   }
 
   async #locate(cursors: readonly Cursor[]): Promise<Outcome[]> {
@@ -147,7 +159,7 @@ class Reading<Own extends Pick<Piece, 'next'>> {
     const body = {
       maxWaitMs: WAIT_MS,
       minBytes: 1,
-      maxBytes: RESPONSE_BYTES,
+      maxBytes: Math.floor(this.#responseBytes),
       isolationLevel: ISOLATION_LEVELS[isolation],
       topics: topics.map(({ name, partitions }) => ({ topic: name, partitions })),
     };

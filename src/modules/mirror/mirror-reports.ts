@@ -9,7 +9,7 @@ import {
 } from '../../admin-api/mirror.ts';
 import type { MetadataImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { Clock } from '../../std/environment.ts';
-import { mirrorIn, mirrorStateIn } from '../../std/mirror-configs.ts';
+import { MIRROR_CONFIG, mirrorIn, mirrorStateIn } from '../../std/mirror-configs.ts';
 
 /** For topics and groups that are not mirrored, so that reports cannot fill the memory. */
 const REJECTED_MAX = 200;
@@ -20,6 +20,8 @@ type Image = Pick<MetadataImage, 'topics' | 'groupConfigs'>;
 interface Heard<Report> {
   readonly report: Report;
   readonly atMs: number;
+  /** The topic's `mirror.late.offsets` at that time. */
+  readonly lateOffsets?: string | undefined;
 }
 
 export class MirrorReports {
@@ -36,7 +38,11 @@ export class MirrorReports {
   note(topics: readonly TopicReport[], groups: readonly GroupReport[]): void {
     const atMs = this.#clock.monotonicMs();
     for (const { topic, lag, lagMs, total, problem } of topics)
-      this.#topics.set(topic, { report: { topic, lag, lagMs, total, problem }, atMs });
+      this.#topics.set(topic, {
+        report: { topic, lag, lagMs, total, problem },
+        atMs,
+        lateOffsets: this.#lateOffsetsOf(topic),
+      });
     for (const { group, problem } of groups) this.#groups.set(group, { report: { group, problem }, atMs });
     this.#forgetOthers();
   }
@@ -63,11 +69,27 @@ export class MirrorReports {
     };
   }
 
-  #topicStatus({ report, atMs }: Heard<TopicReport>): MirroredTopic {
+  #lateOffsetsOf(topic: string): string | undefined {
+    return this.#image().topics.get(topic)?.configs.get(MIRROR_CONFIG.lateOffsets);
+  }
+
+  #topicStatus({ report, atMs, lateOffsets }: Heard<TopicReport>): MirroredTopic {
     const mirror = mirrorIn(this.#image().topics.get(report.topic)?.configs ?? new Map());
     const state = mirror === undefined ? 'rejected' : mirror.promotedOffsets ? 'promoted' : 'following';
     const silentMs = Math.round(this.#clock.monotonicMs() - atMs);
-    return { ...report, ...(silentMs > MIRROR_SILENT_MS && UNKNOWN), state, source: mirror?.servers ?? '', silentMs };
+    // Late records stay missing when the mirror stops.
+    const isStillLate =
+      state === 'promoted' &&
+      Boolean(report.lag) &&
+      report.lagMs === null &&
+      lateOffsets === this.#lateOffsetsOf(report.topic);
+    return {
+      ...report,
+      ...(silentMs > MIRROR_SILENT_MS && !isStillLate && UNKNOWN),
+      state,
+      source: mirror?.servers ?? '',
+      silentMs,
+    };
   }
 
   #groupStatus({ report: { group, problem }, atMs }: Heard<GroupReport>): MirroredGroup {

@@ -133,6 +133,15 @@ test.each([
   expect(JSON.stringify(findings())).not.toMatch(/undefined|NaN|null/);
 });
 
+test('late records are reported until they are copied, even if the mirror stops', () => {
+  const { clock, topics, reports, findings } = controller({ orders: PROMOTED });
+  reports.note([report('orders', { lag: 2, lagMs: null })], []);
+  clock.nowMs += 10 * MIRROR_SILENT_MS;
+  expect(findings()).toMatchObject([{ code: 'mirror-late-records' }]);
+  topics.get('orders')!.configs.set(MIRROR_CONFIG.lateOffsets, '5');
+  expect(findings()).toEqual([]);
+});
+
 test('doctor names five of many stopped topics and groups', () => {
   const { reports, findings } = controller({});
   const names = [...'abcdefg'];
