@@ -16,6 +16,7 @@ import { drawKept, type KeptPlan } from './kept/kept-plan.ts';
 import { drawLake, drawLakeFaults, LAKE_FAULTS, type LakeFault, type LakePlan } from './lake-plan.ts';
 import { type BudgetPlan, drawBudgets } from './large-data/budget-plan.ts';
 import { SLOW_CLEANER } from './large-data/long-compaction.ts';
+import { drawMirror, type MirrorPlan } from './mirror/mirror-plan.ts';
 import { HELD_FAULT_NAMES, type HeldFaultName } from './progress/held-faults.ts';
 import { drawQueues, type QueuePlan } from './queues/queue-plan.ts';
 import { LOGIN_PROPERTIES } from './simulated-login.ts';
@@ -149,6 +150,8 @@ export interface ClusterPlan {
   readonly kafkajs: KafkajsPlan | undefined;
   /** Consumers with fetch sessions and racks. */
   readonly fetch: FetchPlan | undefined;
+  /** A topic and a group that come from another cluster. */
+  readonly mirror: MirrorPlan | undefined;
 }
 
 /** How many brokers may have lost or corrupt data at a time: a minority of every group. */
@@ -208,8 +211,14 @@ export function drawPlan(seed: number): ClusterPlan {
   const fleet = drawFleet(draw, isLong ? Number(SLOW_BEAT['raft.election.timeout.ms']) : electionMs);
   const fetch = drawFetch(draw, brokers);
   const queues = drawQueues(draw);
-  // Delayed jobs must become due while the faults last.
-  const busyMs = queues?.delays ? 6_000 : draw('busyMs').pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]);
+  const tier = backup && drawTier(draw);
+  const mirror =
+    isLong || faults.includes('upgrade')
+      ? undefined
+      : drawMirror(draw, { hasQueues: queues !== undefined, hasTier: tier !== undefined });
+  // Delayed jobs must become due, and promotions must end, while the faults last.
+  const busyMs =
+    queues?.delays || mirror ? 6_000 : draw('busyMs').pick([800, 1_500, 1_500, 2_500, 2_500, 3_500, 6_000]);
   // An old leader's responses only become stale once a new one is elected.
   const chaosMs = faults.includes('pauseIsolated') ? Math.max(busyMs, ELECTIONS_MS) : busyMs;
   const holdsFault = draw('holdsFault').chance(0.4);
@@ -305,7 +314,7 @@ export function drawPlan(seed: number): ClusterPlan {
     hasRegistry: draw('hasRegistry').chance(0.35),
     lake,
     backup,
-    tier: backup && drawTier(draw),
+    tier,
     transactions:
       !hasQuota && draw('transactions').chance(0.33) ? { seed: draw('transactions.seed').uint32() } : undefined,
     // Beside a lake or a backup, only the combined topic is compacted.
@@ -317,6 +326,7 @@ export function drawPlan(seed: number): ClusterPlan {
     queues,
     kafkajs: drawKafkajs(draw),
     fetch,
+    mirror,
   };
 }
 

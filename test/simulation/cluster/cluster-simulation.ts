@@ -29,6 +29,7 @@ import { type ClusterPlan, drawPlan } from './cluster-plan.ts';
 import { ClusterTruth } from './cluster-truth.ts';
 import { ClusterWorkload, TOPIC_NAMES, TRIMMED } from './cluster-workload.ts';
 import { CombinedTopic } from './combined/combined-topic.ts';
+import type { KeyedHistory } from './combined/keyed-history.ts';
 import { CompactedTopic } from './compacted-topic.ts';
 import {
   addCoverage,
@@ -55,6 +56,8 @@ import { checkLongRestore } from './large-data/long-restore.ts';
 import { checkWideReplay } from './large-data/wide-replay.ts';
 import { LostMajority } from './lost-majority.ts';
 import { beyondLimits, isAtRest, largestEntryBytes } from './memory-limits.ts';
+import { MIRRORED } from './mirror/mirror-plan.ts';
+import { MirrorWorkload } from './mirror/mirror-workload.ts';
 import { MonotoneReplicas } from './monotone-replicas.ts';
 import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
@@ -153,6 +156,7 @@ export class ClusterSimulation {
   readonly #lake: LakeStage | undefined;
   readonly #backup: BackupParts | undefined;
   readonly #combined: CombinedTopic | undefined;
+  readonly #mirror: MirrorWorkload | undefined;
   /** It is not among `#workloads`, because it starts before the faults. */
   readonly #kafkajs: KafkajsWorkload | undefined;
   readonly #fleet: ConsumerFleet | undefined;
@@ -191,6 +195,7 @@ export class ClusterSimulation {
     });
     this.#lake = this.#createLake(fail);
     this.#combined = plan.combined && new CombinedTopic(plan.combined, { ...this.#workloadOptions(), plan });
+    this.#mirror = plan.mirror && new MirrorWorkload(plan.mirror, { ...this.#workloadOptions(), plan });
     this.#backup = this.#createBackup();
     this.#schemas = plan.hasRegistry
       ? new SchemaWorkload({ ...plan, seed, client: this.#clientOptions(), fail })
@@ -198,7 +203,8 @@ export class ClusterSimulation {
     this.#oracle.onAppended = (groupId, baseOffset, bytes) => {
       this.#lake?.oracle.applied.add(groupId, baseOffset, bytes);
       this.#backup?.applied.add(groupId, baseOffset, bytes);
-      this.#combined?.historyOf(groupId)?.add(baseOffset, bytes);
+      this.#historyOf(groupId)?.add(baseOffset, bytes);
+      this.#mirror?.oracle.appended(groupId, baseOffset, bytes);
       this.#queues?.oracle.appended(groupId, baseOffset, bytes);
       this.#ids?.appended(groupId, baseOffset, bytes);
       this.#kafkajs?.appended(groupId, bytes);
@@ -206,7 +212,8 @@ export class ClusterSimulation {
     this.#oracle.onApplied = (groupId, machine) => {
       this.#backup?.applied.didCompact(groupId, machine.compaction.to);
       this.#backup?.tier.didApply(groupId, machine.tier);
-      const history = this.#combined?.historyOf(groupId);
+      this.#mirror?.oracle.applied(groupId, machine);
+      const history = this.#historyOf(groupId);
       if (history !== undefined) history.compactedTo = machine.compaction.to;
     };
     this.#network.watchLink = () => new ResendCheck();
@@ -254,6 +261,7 @@ export class ClusterSimulation {
           },
           watch: (node, group, machine) => {
             if (machine instanceof PartitionStateMachine) this.#combined?.watch(group.groupId, machine);
+            this.#mirror?.oracle.watch(group.groupId, machine);
             this.#oracle.watch(node.brokerId, group, machine);
             if (machine instanceof PartitionStateMachine) this.#queues?.oracle.watch(group.groupId, machine);
             if (machine instanceof PartitionStateMachine) this.#ids?.watch(group.groupId, machine);
@@ -266,7 +274,14 @@ export class ClusterSimulation {
     const clocks = new BrokerClocks(this.#time, this.#nodes, plan.voters.length);
     this.#queues = this.#createQueues(clocks);
     const delayed = this.#createDelayed(clocks);
-    this.#workloads = [this.#createCompacted(), this.#combined, this.#createTransactional(), this.#schemas, ...delayed];
+    this.#workloads = [
+      this.#createCompacted(),
+      this.#combined,
+      this.#createTransactional(),
+      this.#schemas,
+      this.#mirror,
+      ...delayed,
+    ];
     this.#history = new SimulatedHistory(this.#time);
     this.#workload = new ClusterWorkload({
       time: this.#time,
@@ -300,6 +315,11 @@ export class ClusterSimulation {
     });
   }
 
+  /** Undefined unless the group's topic may be compacted beside an export or a backup. */
+  #historyOf(groupId: number): KeyedHistory | undefined {
+    return this.#combined?.historyOf(groupId) ?? this.#mirror?.oracle.historyOf(groupId);
+  }
+
   #createLake(fail: (error: unknown) => void): LakeStage | undefined {
     const { plan } = this;
     if (plan.lake === undefined) return undefined;
@@ -318,7 +338,7 @@ export class ClusterSimulation {
   #createBackup(): BackupParts | undefined {
     if (this.plan.backup === undefined) return undefined;
     const backup = new SimulatedBackup(this.#time, this.plan.backup);
-    const applied = new AppliedBatches((groupId) => this.#combined?.historyOf(groupId));
+    const applied = new AppliedBatches((groupId) => this.#historyOf(groupId));
     const oracle = new BackupOracle(backup, applied);
     oracle.onConsistentPoint = (number, states) => this.#queues?.oracle.checkPoint(number, states);
     const restorer = new TopicRestorer({
@@ -327,6 +347,7 @@ export class ClusterSimulation {
       oracle,
       applied,
       combined: this.#combined,
+      mirror: this.#mirror?.oracle,
     });
     return { backup, applied, oracle, restorer, tier: new TierOracle(backup.bucket, applied) };
   }
@@ -787,7 +808,8 @@ export class ClusterSimulation {
       this.#workload.exportsLater ||
       (effects.fullDisk ?? effects.crowdedDisks) !== undefined ||
       effects.deleteRecords !== undefined;
-    await lake.compare(core, { topic: TRIMMED, mayLose }, this.#combined);
+    const topics = this.plan.mirror?.policy === 'short' ? [TRIMMED, MIRRORED] : [TRIMMED];
+    await lake.compare(core, { topics, mayLose }, this.#combined, (groupId) => this.#historyOf(groupId));
     this.#log('every record is in its table');
     await this.#settle(lake.verify(core), EXPORT_MS, 'The verification of the tables');
     // Let retention delete the records that were held for the export.

@@ -8,6 +8,7 @@ import type { SimulatedTime } from '../simulated-clock.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
 import { COMBINED } from './combined/combined-plan.ts';
 import type { CombinedTopic } from './combined/combined-topic.ts';
+import type { KeyedHistory } from './combined/keyed-history.ts';
 import type { Coverage } from './coverage.ts';
 import { LakeFaults } from './lake-faults.ts';
 import { LakeOperator } from './lake-operator.ts';
@@ -84,17 +85,18 @@ export class LakeStage {
     await Promise.all(names.map((name) => this.#operator.replayAll(name)));
   }
 
-  /** Compares tables and topics record by record. `mayLose`: records of `topic` may have been deleted unexported. */
+  /** Compares tables and topics record by record. `mayLose`: records of `topics` may have been deleted unexported. */
   async compare(
     nodes: readonly SimulatedNode[],
-    { topic, mayLose }: { topic: string; mayLose: boolean },
+    { topics, mayLose }: { topics: readonly string[]; mayLose: boolean },
     combined: CombinedTopic | undefined,
+    historyOf: (groupId: number) => KeyedHistory | undefined,
   ): Promise<void> {
     const isHoldRoomy = this.#plan.properties['iceberg.retention.hold.bytes'] === `${ROOMY_HOLD_BYTES}`;
     const loses = mayLose || !isHoldRoomy || this.faults.effects.deleteUnexported !== undefined;
     await this.oracle.compare(newestImage(nodes)!, {
-      mayLose: (name) => (name === COMBINED ? combined!.features.mayHaveLeftBucket : name === topic && loses),
-      mayBeCompacted: (group, offset) => combined?.historyOf(group)?.mayBeGone(offset) === true,
+      mayLose: (name) => (name === COMBINED ? combined!.features.mayHaveLeftBucket : topics.includes(name) && loses),
+      mayBeCompacted: (group, offset) => historyOf(group)?.mayBeGone(offset) === true,
       areReplayed: this.#plan.endsReplayed,
     });
   }

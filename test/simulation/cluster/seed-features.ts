@@ -25,6 +25,7 @@ export const FEATURES = {
   keyOrder: ({ queues }) => queues?.rules.ordersByKey === true,
   groupLimits: ({ queues }) => queues?.limits !== undefined,
   kafkajs: ({ kafkajs }) => kafkajs !== undefined,
+  mirror: ({ mirror }) => mirror !== undefined,
   careless: ({ endsCarelessly }) => endsCarelessly,
   largeData: ({ endsWithLargeData }) => endsWithLargeData,
   fetchSessions: ({ fetch }) => fetch !== undefined,

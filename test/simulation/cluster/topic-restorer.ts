@@ -13,6 +13,8 @@ import { TOPIC_NAMES } from './cluster-workload.ts';
 import { COMBINED } from './combined/combined-plan.ts';
 import type { CombinedTopic } from './combined/combined-topic.ts';
 import { confirmRetention } from './confirm-retention.ts';
+import type { MirrorOracle } from './mirror/mirror-oracle.ts';
+import { MIRRORED } from './mirror/mirror-plan.ts';
 import { newestImage } from './node-image.ts';
 import type { SimulatedBackup } from './simulated-backup.ts';
 import type { SimulatedNode } from './simulated-node.ts';
@@ -24,6 +26,7 @@ export interface TopicRestorerOptions {
   readonly oracle: BackupOracle;
   readonly applied: AppliedBatches;
   readonly combined: CombinedTopic | undefined;
+  readonly mirror: MirrorOracle | undefined;
   readonly log: (line: string) => void;
   readonly fail: (error: unknown) => void;
 }
@@ -107,7 +110,8 @@ export class TopicRestorer {
   }
 
   #pick(others: readonly string[]): string {
-    const { random, combined } = this.#options;
+    const { random, combined, mirror } = this.#options;
+    if (mirror?.isCreated === true && random.chance(0.5)) return MIRRORED;
     return combined?.isCreated === true && random.chance(0.7) ? COMBINED : random.pick(others);
   }
 

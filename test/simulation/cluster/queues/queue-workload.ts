@@ -8,6 +8,7 @@ import type { ClusterPlan } from '../cluster-plan.ts';
 import { TOPIC_NAMES, TRIMMED } from '../cluster-workload.ts';
 import { COMBINED } from '../combined/combined-plan.ts';
 import type { Coverage } from '../coverage.ts';
+import { MIRRORED } from '../mirror/mirror-plan.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
 import { TRANSACTIONAL } from '../transactions/transactional-topic.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
@@ -32,13 +33,14 @@ export interface QueueWorkloadOptions
   readonly image: () => MetadataImage | undefined;
 }
 
-export function queueTopicsOf({ combined, transactions, trims, queues }: ClusterPlan): string[] {
+export function queueTopicsOf({ combined, transactions, trims, queues, mirror }: ClusterPlan): string[] {
   return [
     TOPIC_NAMES[0],
     combined && COMBINED,
     transactions && TRANSACTIONAL,
     trims && TRIMMED,
     queues?.delays && DELAYED,
+    mirror && MIRRORED,
   ].flatMap((name) => name || []);
 }
 
