@@ -4,6 +4,9 @@
  * A batch that loses no record is unchanged. Otherwise the surviving records keep their bytes, offsets and timestamps,
  * and the batch ends at the last of them, because some clients wait for the last offset in the header. A compressed
  * batch becomes gzip, which every client reads (uncompressed under rules 1).
+ *
+ * A copy of a batch that Kafka has compacted can end after its last record. It keeps that end as long as that record,
+ * because those offsets may lie beyond the compacted part of the log, where a hole means corruption.
  */
 import { Codec, canDecompress, decompress } from '../../../kafka-protocol/compression.ts';
 import { ProtocolError } from '../../../kafka-protocol/protocol-error.ts';
@@ -57,7 +60,7 @@ export async function filterBatch(
       continue;
     }
     kept.push(cursor.bytes);
-    lastOffsetDelta = cursor.offsetDelta;
+    lastOffsetDelta = cursor.index === batch.recordCount - 1 ? batch.lastOffsetDelta : cursor.offsetDelta;
     maxTimestampDelta = Math.max(maxTimestampDelta, cursor.timestampDelta);
   }
   if (isWhole) return batch.bytes;
@@ -135,5 +138,5 @@ function hasOrderedOffsets(cursor: RecordCursor, { lastOffsetDelta }: RecordBatc
     if (cursor.offsetDelta <= previous) return false;
     previous = cursor.offsetDelta;
   }
-  return previous === lastOffsetDelta;
+  return previous <= lastOffsetDelta;
 }
