@@ -140,16 +140,13 @@ export function rejectOf(
 /** Compressed batches are stored unchecked. Validate all records first, so that a batch is never half exported. */
 function checkRecords(batch: RecordBatch, records: Uint8Array): void {
   const cursor = new RecordCursor(records, batch.recordCount);
-  // Compaction leaves gaps in the deltas. Otherwise these checks allow only 0, 1, 2, …
+  // Compaction leaves gaps in the deltas, and Kafka's also at their end. Otherwise these checks allow only 0, 1, 2, …
   let previous = -1;
   while (cursor.next()) {
     if (cursor.offsetDelta <= previous || cursor.offsetDelta > batch.lastOffsetDelta) {
       throw new ProtocolError(`Record ${cursor.index} has offset delta ${cursor.offsetDelta}`);
     }
     previous = cursor.offsetDelta;
-  }
-  if (batch.lastOffsetDelta !== previous) {
-    throw new ProtocolError(`${batch.recordCount} records with last offset delta ${batch.lastOffsetDelta}`);
   }
 }
 
