@@ -24,6 +24,7 @@ import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
 import { LEASE_CANARIES } from './lease-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
 import { LIST_CANARIES } from './list-canaries.ts';
+import { MIRROR_CANARIES } from './mirror-canaries.ts';
 import { OUTAGE_CANARIES } from './outage-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
 import { QUEUE_CANARIES } from './queue-canaries.ts';
@@ -50,7 +51,7 @@ export interface Canary extends Edit {
    * - cluster: whole brokers and clients
    * - backup: the backup, with models of the partitions
    * - lists: the same while its extents move into lists
-   * - lake, kafkajs, schemas: the cluster seeds with an Iceberg export, kafkajs or a registry
+   * - lake, kafkajs, schemas, mirror: the cluster seeds with an Iceberg export, kafkajs, a registry or a mirror
    * - story: a scripted scenario from test/simulation/stories
    */
   readonly harness:
@@ -63,6 +64,7 @@ export interface Canary extends Edit {
     | 'lists'
     | 'kafkajs'
     | 'schemas'
+    | 'mirror'
     | 'story';
   readonly story?: StoryName;
   /** The features and faults that the bug needs. Cluster seeds without them are skipped. */
@@ -1888,4 +1890,5 @@ export const CANARIES: readonly Canary[] = [
   ...VOLUME_CANARIES,
   ...KEPT_SEGMENT_CANARIES,
   ...FLOOR_CANARIES,
+  ...MIRROR_CANARIES,
 ];

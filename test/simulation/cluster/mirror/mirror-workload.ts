@@ -22,7 +22,8 @@ import { SourceLoad } from './source-load.ts';
 const STEP_MS = 50;
 /** The time for the copy and the promotions, once the faults are healed. */
 const FINISH_MS = 80_000;
-const PATIENCE = { waitMs: 3_000, onWaiting() {}, ignoresOtherTopics: false };
+/** A restore gives the group offsets in the restored copy too. */
+const PATIENCE = { waitMs: 3_000, onWaiting() {}, ignoresOtherTopics: true };
 
 export interface MirrorWorkloadOptions {
   readonly plan: ClusterPlan;

@@ -7,6 +7,7 @@ import * as heldKeys from './held-keys.ts';
 import { ID_STORIES } from './job-ids.ts';
 import * as keptJobs from './kept-jobs.ts';
 import * as limitedGroups from './limited-groups.ts';
+import { mirroredJobs } from './mirrored-jobs.ts';
 import * as orderedJobs from './ordered-jobs.ts';
 import {
   backoffAcrossFailover,
@@ -41,6 +42,7 @@ import { blockedWorker, crashingJob, jobEndsInOutage, lostLeaseResponse, stalled
 import { workerUnderFault } from './worker-under-fault.ts';
 
 export const QUEUE_STORIES = {
+  mirroredJobs,
   ...CANCEL_STORIES,
   ...DEAD_JOB_STORIES,
   ...delayedJobs,
