@@ -51,7 +51,7 @@ export interface Canary extends Edit {
    * - cluster: whole brokers and clients
    * - backup: the backup, with models of the partitions
    * - lists: the same while its extents move into lists
-   * - lake, kafkajs, schemas, mirror: the cluster seeds with an Iceberg export, kafkajs, a registry or a mirror
+   * - lake, kafkajs, schemas: the cluster seeds with an Iceberg export, kafkajs or a registry
    * - story: a scripted scenario from test/simulation/stories
    */
   readonly harness:
@@ -64,7 +64,6 @@ export interface Canary extends Edit {
     | 'lists'
     | 'kafkajs'
     | 'schemas'
-    | 'mirror'
     | 'story';
   readonly story?: StoryName;
   /** The features and faults that the bug needs. Cluster seeds without them are skipped. */

@@ -1,7 +1,7 @@
 /** Bugs in a mirror, and in the brokers that it copies to. */
 import type { Canary } from './canaries.ts';
 
-const MIRRORED = { harness: 'mirror' } as const;
+const MIRRORED = { harness: 'story', story: 'mirroredTopic' } as const;
 
 export const MIRROR_CANARIES: readonly Canary[] = [
   {
@@ -63,8 +63,8 @@ export const MIRROR_CANARIES: readonly Canary[] = [
   {
     name: 'export-rejects-sparse-batch',
     bug: 'The export takes a batch for unreadable if Kafka has compacted its last record away',
-    ...MIRRORED,
-    requires: ['lake'],
+    harness: 'lake',
+    requires: ['mirror'],
     file: 'src/modules/lake/export/encoding/walk-records.ts',
     find: '    previous = cursor.offsetDelta;\n  }\n',
     replace:

@@ -52,7 +52,6 @@ const HARNESSES: Record<Canary['harness'], string> = {
   lists: '--scenario lists',
   kafkajs: `--require kafkajs ${BRIEF} --topics 1 --partitions 1`,
   schemas: `--require schemas ${BRIEF}`,
-  mirror: `--require mirror ${BRIEF} --topics 1 --partitions 1`,
   story: '--scenario',
 };
 /** For the core harness, whose seeds are very cheap, and for canaries that skip most seeds. */

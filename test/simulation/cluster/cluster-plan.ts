@@ -213,7 +213,7 @@ export function drawPlan(seed: number): ClusterPlan {
   const queues = drawQueues(draw);
   const tier = backup && drawTier(draw);
   const mirror =
-    isLong || faults.includes('upgrade')
+    isLong || faults.includes('upgrade') || !draw('mirror').chance(0.15)
       ? undefined
       : drawMirror(draw, { hasQueues: queues !== undefined, hasTier: tier !== undefined });
   // Delayed jobs must become due, and promotions must end, while the faults last.

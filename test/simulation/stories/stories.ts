@@ -73,6 +73,7 @@ import {
 import { lostForGood } from './lost-for-good.ts';
 import { lostBackupLists, lostListAndObject, lostListsOfDeletedTopic, lostTieredLists } from './lost-lists.ts';
 import { mergedFiles } from './merged-files.ts';
+import { mirroredTopic } from './mirrored-topic.ts';
 import { deletedObject, emptiedFolder, expiredObjects } from './missing-objects.ts';
 import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { movedWhileRestored } from './moved-while-restored.ts';
@@ -227,6 +228,7 @@ export const STORIES = {
   leaderBeginsAgain,
   lookalikeProducers,
   mergedFiles,
+  mirroredTopic,
   replacedColumn,
   movedCoordinator,
   movedOntoAbsent,

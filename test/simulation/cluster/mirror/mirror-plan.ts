@@ -1,4 +1,5 @@
 /** The settings that a seed draws for a topic and a group that are mirrored from another cluster. */
+import type { ClusterPlan } from '../cluster-plan.ts';
 import type { Draw } from '../draw.ts';
 
 export const MIRRORED = 'mirrored';
@@ -15,10 +16,11 @@ export interface MirrorPlan {
   readonly promotesAfterMs: number | undefined;
 }
 
-const SHARE = 0.15;
+/** What else goes on in the target. */
+export type Surroundings = Pick<ClusterPlan, 'faults'> &
+  Partial<Pick<ClusterPlan, 'lake' | 'tier' | 'backup' | 'queues'>>;
 
-export function drawMirror(draw: Draw, has: { hasQueues: boolean; hasTier: boolean }): MirrorPlan | undefined {
-  if (!draw('mirror').chance(SHARE)) return undefined;
+export function drawMirror(draw: Draw, has: { hasQueues: boolean; hasTier: boolean }): MirrorPlan {
   return {
     seed: draw('mirror.seed').uint32(),
     // The oracle of share groups visits every offset.

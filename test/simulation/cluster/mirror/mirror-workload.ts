@@ -6,7 +6,6 @@ import { createTopic } from '../../../../src/client/topics.ts';
 import { MIRROR_CONFIG } from '../../../../src/std/mirror-configs.ts';
 import { SeededRandom } from '../../../../src/std/seeded-random.ts';
 import { Violation } from '../../raft-oracle.ts';
-import type { ClusterPlan } from '../cluster-plan.ts';
 import { readCommitted } from '../combined/read-committed.ts';
 import type { Coverage } from '../coverage.ts';
 import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
@@ -14,7 +13,14 @@ import type { Workload } from '../workload.ts';
 import { consumeEarly, type MovingGroup } from './early-consumer.ts';
 import { produceEarly } from './early-producer.ts';
 import { MirrorOracle } from './mirror-oracle.ts';
-import { MIRRORED, MIRRORED_GROUP, type MirrorPlan, SOURCE_TOPIC_ID, sourceConfigsOf } from './mirror-plan.ts';
+import {
+  MIRRORED,
+  MIRRORED_GROUP,
+  type MirrorPlan,
+  SOURCE_TOPIC_ID,
+  type Surroundings,
+  sourceConfigsOf,
+} from './mirror-plan.ts';
 import { MirrorProcess } from './mirror-process.ts';
 import { SOURCE_BROKER, SourceCluster } from './source-cluster.ts';
 import { SourceLoad } from './source-load.ts';
@@ -26,7 +32,7 @@ const FINISH_MS = 80_000;
 const PATIENCE = { waitMs: 3_000, onWaiting() {}, ignoresOtherTopics: true };
 
 export interface MirrorWorkloadOptions {
-  readonly plan: ClusterPlan;
+  readonly plan: Surroundings;
   readonly client: Omit<VirtualClientOptions, 'random'>;
   readonly log: (line: string) => void;
   readonly fail: (error: unknown) => void;
@@ -89,7 +95,8 @@ export class MirrorWorkload implements Workload {
   async #run(): Promise<void> {
     const { plan, client } = this.#options;
     const [source, oracle] = [this.#source, this.oracle];
-    const load = new SourceLoad({ plan, random: this.#random.fork(), time: client.time, source, oracle });
+    const { startMax } = this.#plan;
+    const load = new SourceLoad({ plan, startMax, random: this.#random.fork(), time: client.time, source, oracle });
     await this.#createWithOwnConfigs();
     const isPromoting = this.#plan.promotesAfterMs !== undefined;
     const isDone = (isIn: boolean): boolean => this.#isOver || (this.#isHealed && (isIn || !isPromoting));

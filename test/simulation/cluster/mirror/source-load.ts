@@ -2,9 +2,9 @@
 import type { NewRecord } from '../../../../src/kafka-protocol/records.ts';
 import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
 import type { SimulatedTime } from '../../simulated-clock.ts';
-import type { ClusterPlan } from '../cluster-plan.ts';
 import { encodeRecordValue } from '../record-value.ts';
 import type { MirrorOracle } from './mirror-oracle.ts';
+import type { Surroundings } from './mirror-plan.ts';
 import type { SourceCluster } from './source-cluster.ts';
 import { SourcePartition } from './source-partition.ts';
 
@@ -12,7 +12,8 @@ const PARTITIONS_MAX = 3;
 const KEYS = 12;
 
 export interface SourceLoadOptions {
-  readonly plan: ClusterPlan;
+  readonly plan: Surroundings;
+  readonly startMax: number;
   readonly random: SeededRandom;
   readonly time: SimulatedTime;
   readonly source: SourceCluster;
@@ -50,8 +51,8 @@ export class SourceLoad {
   }
 
   #addPartition(): void {
-    const { random, source, plan } = this.#options;
-    const start = random.chance(0.3) ? 0 : Math.ceil(plan.mirror!.startMax * (1 - random.next() / 2));
+    const { random, source, startMax } = this.#options;
+    const start = random.chance(0.3) ? 0 : Math.ceil(startMax * (1 - random.next() / 2));
     source.partitions.push(new SourcePartition(random.fork(), start, this.#newRecord));
   }
 
