@@ -7,6 +7,7 @@ import { NO_TIMESTAMP, RECORD_BATCH_HEADER_BYTES, type RecordBatch, writeBatchHe
 
 /** A segment can hold that many offsets. */
 const GAP_OFFSETS_MAX = 2 ** 30;
+const AFTER_LEADER_EPOCH = 16;
 /** The key and value of a commit marker, each after its length. */
 const MARKER = Uint8Array.of(8, 0, 0, 0, 1, 12, 0, 0, 0, 0, 0, 0);
 
@@ -23,8 +24,11 @@ export function* gapBatches(from: number, to: number): Generator<Uint8Array> {
   for (let base = from; base < to; base += GAP_OFFSETS_MAX) yield gapBatch(base, Math.min(to - base, GAP_OFFSETS_MAX));
 }
 
+/** With any leader epoch, since a stored one has its leader's. */
 export function isGapBatch({ baseOffset, lastOffsetDelta, bytes }: RecordBatch): boolean {
-  return lastOffsetDelta < GAP_OFFSETS_MAX && Buffer.compare(bytes, gapBatch(baseOffset, lastOffsetDelta + 1)) === 0;
+  if (lastOffsetDelta >= GAP_OFFSETS_MAX) return false;
+  const expected = gapBatch(baseOffset, lastOffsetDelta + 1);
+  return Buffer.compare(bytes.subarray(AFTER_LEADER_EPOCH), expected.subarray(AFTER_LEADER_EPOCH)) === 0;
 }
 
 /** A marker of no producer, which clients skip. It has the last offset, because some go on after the last record. */

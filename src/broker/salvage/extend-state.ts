@@ -1,4 +1,5 @@
 /** Only committed batches reach partition files, so those after a checkpoint can be added to its state. */
+import { isGapBatch } from '../../kafka-protocol/copied-batches.ts';
 import { NO_PRODUCER_ID, type RecordBatch } from '../../kafka-protocol/record-batch.ts';
 import type { Disk } from '../../std/disk.ts';
 import { HoleMap } from '../partition/kept/hole-map.ts';
@@ -89,8 +90,8 @@ class Tail {
   /** False if the batch does not continue the log. An unfinished snapshot transfer may have left compacted ones. */
   add(batch: RecordBatch): boolean {
     const { baseOffset, leaderEpoch, recordCount, lastOffsetDelta, producerId } = batch;
-    if (baseOffset !== this.endOffset || leaderEpoch < this.#epochs.lastEpoch || recordCount <= lastOffsetDelta)
-      return false;
+    const isCompacted = recordCount <= lastOffsetDelta && !isGapBatch(batch);
+    if (baseOffset !== this.endOffset || leaderEpoch < this.#epochs.lastEpoch || isCompacted) return false;
     this.#epochs.didAppend(leaderEpoch, baseOffset);
     this.endOffset = batch.lastOffset + 1;
     if (producerId === NO_PRODUCER_ID) return true;
