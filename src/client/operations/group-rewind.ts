@@ -5,6 +5,7 @@
  */
 
 import type { PartitionRecovery } from '../../admin-api/recovery.ts';
+import { awaitsPromotion, MIRROR_GROUP_CONFIG, mirrorStateIn } from '../../std/mirror-configs.ts';
 import {
   type CommittedOffset,
   commitOffsets,
@@ -13,7 +14,9 @@ import {
   pendingPartitions,
 } from '../admin/group-positions.ts';
 import { describeGroup, type GroupMember, listGroups, removeMembers } from '../admin/groups.ts';
+import { describeConfigs } from '../configs.ts';
 import type { KafkaClient } from '../kafka-client.ts';
+import { unlessRejected } from '../request-error.ts';
 import { nameOf } from '../topic-partition.ts';
 
 export interface RewoundGroup {
@@ -41,7 +44,7 @@ export async function rewindGroups(
   const groups: RewoundGroup[] = [];
   for (const { group, type } of await listGroups(client)) {
     // A share group's progress is in the partition's own log, and goes back with it.
-    if (type === 'share') continue;
+    if (type === 'share' || (await followsSource(client, group))) continue;
     const planned = await planRewind(client, group, partitions);
     if (planned === undefined) continue;
     const offsets = isDryRun ? planned.offsets : await rewind(client, group, partitions, planned);
@@ -52,6 +55,12 @@ export async function rewindGroups(
 
 export function firstNewOffset({ endOffset }: PartitionRecovery): number {
   return endOffset ?? 0;
+}
+
+/** Such a group has read nothing here, and only a mirror may commit its offsets. */
+async function followsSource(client: KafkaClient, name: string): Promise<boolean> {
+  const configs = await describeConfigs(client, { kind: 'group', name }, [MIRROR_GROUP_CONFIG]).catch(unlessRejected);
+  return awaitsPromotion(mirrorStateIn(new Map(configs?.map((config) => [config.name, config.value]))));
 }
 
 /** A commit succeeds only in an empty group, so no member can be left with the offsets from before it. */
