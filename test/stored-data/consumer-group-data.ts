@@ -12,6 +12,8 @@ const GROUP_RESOURCE = 32;
 const GROUPS = { first: 'consumers-first', last: 'consumers-last' };
 const TOPICS = ['compacted', 'kept', 'tiered'];
 const CONFIGS = { 'consumer.session.timeout.ms': '60000', 'consumer.assignment.interval.ms': '0' };
+/** On a busy machine, the members would otherwise expire before the fixture is complete. */
+export const LONG_SESSION_MS = 900_000;
 
 export interface ConsumerGroupData {
   readonly configs: unknown;
@@ -20,9 +22,7 @@ export interface ConsumerGroupData {
 
 export async function writeConsumerGroup(port: number, part: keyof typeof GROUPS): Promise<void> {
   const groupId = GROUPS[part];
-  const configs = Object.entries(CONFIGS).map(([name, value]) => ({ name, configOperation: 0, value }));
-  const resources = [{ resourceType: GROUP_RESOURCE, resourceName: groupId, configs }];
-  await ask(port, incrementalAlterConfigsApi, 1, { resources, validateOnly: false });
+  await configure(port, groupId, { ...CONFIGS, 'consumer.session.timeout.ms': `${LONG_SESSION_MS}` });
   const beat = async (memberId: string, memberEpoch: number, fields: object): Promise<number> => {
     const join = memberEpoch === 0 && { rebalanceTimeoutMs: 300_000, topicPartitions: [] };
     const answer = await ask(port, consumerGroupHeartbeatApi, 1, {
@@ -45,6 +45,16 @@ export async function writeConsumerGroup(port: number, part: keyof typeof GROUPS
   const protocols = [{ name: 'range', metadata }];
   await ask(port, joinGroupApi, 3, { groupId, memberId: '', ...timeouts, protocolType: 'consumer', protocols });
   await beat('revoking', epoch, {});
+}
+
+export async function shortenSessions(port: number): Promise<void> {
+  for (const groupId of Object.values(GROUPS)) await configure(port, groupId, CONFIGS);
+}
+
+async function configure(port: number, resourceName: string, values: typeof CONFIGS): Promise<void> {
+  const configs = Object.entries(values).map(([name, value]) => ({ name, configOperation: 0, value }));
+  const resources = [{ resourceType: GROUP_RESOURCE, resourceName, configs }];
+  await ask(port, incrementalAlterConfigsApi, 1, { resources, validateOnly: false });
 }
 
 export async function readConsumerGroups(port: number): Promise<ConsumerGroupData> {

@@ -15,6 +15,7 @@ import { writeDelayedJobs } from './delayed-job-data.ts';
 import { writeKeptJobs } from './kept-jobs.ts';
 import { ask, sendIdempotent } from './known-data.ts';
 import { writeLetters } from './letter-data.ts';
+import { writeMirrors } from './mirror-data.ts';
 import { writeQueue } from './queue-data.ts';
 import { writeRememberedTick } from './schedule-data.ts';
 import { writeSchemas } from './schema-data.ts';
@@ -50,6 +51,7 @@ export const SINCE = {
   cancelledJobs: 18,
   copiedLetters: 18,
   previousTicks: 18,
+  mirrors: 18,
   jobIds: 17,
   inertClusterConfigs: 17,
 };
@@ -95,6 +97,7 @@ export async function writeLater(
   if (level >= SINCE.previousTicks && part === 'last') await writeRememberedTick(port);
   if (level >= SINCE.inertClusterConfigs) await setInertConfig(port, part);
   if (level >= SINCE.schemas) await writeSchemas(port, part);
+  if (level >= SINCE.mirrors) await writeMirrors(port, part);
 }
 
 export async function fill(

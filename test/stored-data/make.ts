@@ -16,13 +16,14 @@ import { NodeDisk } from '../../src/node/disk/node-disk.ts';
 import { builtFile } from '../support/build.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import { readCancelledJobs } from './cancelled-jobs.ts';
-import { readConsumerGroups } from './consumer-group-data.ts';
+import { LONG_SESSION_MS, readConsumerGroups, shortenSessions } from './consumer-group-data.ts';
 import { packDirectory } from './data-archive.ts';
 import { readDelayedJobs } from './delayed-job-data.ts';
 import { readKeptJobs } from './kept-jobs.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 import { readLetters } from './letter-data.ts';
+import { readMirrors } from './mirror-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
 import { readQueues } from './queue-data.ts';
 import { readSchemas } from './schema-data.ts';
@@ -49,6 +50,7 @@ const properties = {
   'remote.log.manager.task.interval.ms': 100,
   'log.retention.check.interval.ms': 100,
   'log.cleaner.backoff.ms': 100,
+  ...(level >= SINCE.consumerGroups && { 'group.consumer.max.session.timeout.ms': LONG_SESSION_MS }),
   ...(level >= SINCE.security && {
     ...AUTHORIZER,
     'sasl.bootstrap.credentials': `SCRAM-SHA-512=[name=${USER.username},password=${USER.password}]`,
@@ -146,6 +148,7 @@ await declareTable('recovered-3');
 await keepFutureTimestamps('recovered-3');
 await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
+if (level >= SINCE.consumerGroups) await shortenSessions(PORT);
 if (level >= SINCE.bucket) await cluster.cli('backup', 'now');
 await cluster.broker(1).end('SIGKILL');
 
@@ -163,6 +166,7 @@ const delayed = level >= SINCE.delayedJobs ? await readDelayedJobs(PORT) : undef
 const cancelled = level >= SINCE.cancelledJobs ? await readCancelledJobs(PORT) : undefined;
 const keptJobs = level >= SINCE.keptJobs ? await readKeptJobs(PORT) : undefined;
 const letters = level >= SINCE.copiedLetters ? await readLetters(PORT) : undefined;
+const mirrors = level >= SINCE.mirrors ? await readMirrors(PORT) : undefined;
 const queues = level >= SINCE.jobIds ? await readQueues(PORT) : undefined;
 const paused = level >= SINCE.retentionPause ? await readPausedTopics(PORT) : undefined;
 const schemas = level >= SINCE.schemas ? await readSchemas(PORT) : undefined;
@@ -174,6 +178,6 @@ const deletions =
 // One record per line.
 writeFileSync(
   `${name}.json`,
-  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, keptJobs, cancelled, letters, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
+  `${JSON.stringify({ sent, digested, data, security, consumers, shares, delayed, queues, keptJobs, cancelled, letters, mirrors, schemas, paused, deletions }).replaceAll('],["', '],\n["')}\n`,
 );
 await cluster.close();

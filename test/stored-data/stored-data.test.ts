@@ -23,6 +23,7 @@ import { readKeptJobs } from './kept-jobs.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
 import { readLetters } from './letter-data.ts';
+import { readMirrors } from './mirror-data.ts';
 import { readPausedTopics } from './paused-topics.ts';
 import { readQueues, withScheduleDefaults } from './queue-data.ts';
 import { namesRememberedTick } from './schedule-data.ts';
@@ -78,6 +79,7 @@ describe.each(levels)('version %i', (level) => {
     keptJobs,
     cancelled,
     letters,
+    mirrors,
     schemas,
     paused = [],
     deletions,
@@ -93,6 +95,7 @@ describe.each(levels)('version %i', (level) => {
     keptJobs?: unknown[];
     cancelled?: unknown[];
     letters?: unknown[];
+    mirrors?: unknown[];
     schemas?: unknown[];
     paused?: string[];
     deletions?: Deletions;
@@ -128,6 +131,7 @@ describe.each(levels)('version %i', (level) => {
     if (delayed) expect(await readDelayedJobs(cluster.kafkaPort(1))).toEqual(delayed);
     if (queues) expect(await readQueues(cluster.kafkaPort(1))).toEqual(withScheduleDefaults(queues));
     if (letters) expect(await readLetters(cluster.kafkaPort(1))).toEqual(letters);
+    if (mirrors) expect(await readMirrors(cluster.kafkaPort(1))).toEqual(mirrors);
     if (cancelled) expect(await readCancelledJobs(cluster.kafkaPort(1))).toEqual(cancelled);
     if (keptJobs) expect(await readKeptJobs(cluster.kafkaPort(1))).toEqual(keptJobs);
     if (schemas) expect(await readSchemas(cluster.kafkaPort(1))).toEqual(schemas);
