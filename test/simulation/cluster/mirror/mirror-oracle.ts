@@ -3,7 +3,6 @@ import { MetadataStateMachine } from '../../../../src/broker/cluster/metadata/me
 import { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
 import { RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../../../src/kafka-protocol/records.ts';
-import type { StateMachine } from '../../../../src/raft/state-machine.ts';
 import { mirrorIn } from '../../../../src/std/mirror-configs.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { KeyedHistory } from '../combined/keyed-history.ts';
@@ -39,7 +38,7 @@ export class MirrorOracle {
   }
 
   /** To be called for every replica that a broker opens. */
-  watch(groupId: number, machine: StateMachine): void {
+  watch(groupId: number, machine: unknown): void {
     if (machine instanceof MetadataStateMachine) this.#watchConfigs(machine);
     const partition = machine instanceof PartitionStateMachine && DIRECTORY.exec(machine.log.directory)?.[1];
     if (!partition || this.#copies.has(groupId)) return;
