@@ -9,6 +9,7 @@ const NEVER_TOGETHER = {
   'acls + sasl': 'Users with ACLs authenticate with certificates',
   'quota + sasl': 'Only users with certificates have quotas',
   'quota + largeData': 'A quota would throttle the clients that write the large data',
+  'mirror + calm': 'Two mirrors that poll for minutes would make a long run too slow',
   'careless + largeData': 'A run ends with only one of them',
   'largeData + calm': 'Together they would make a seed too slow',
 };

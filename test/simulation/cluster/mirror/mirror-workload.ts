@@ -115,7 +115,12 @@ export class MirrorWorkload implements Workload {
   async #createWithOwnConfigs(): Promise<void> {
     const { lake, tier } = this.#options.plan;
     if (lake === undefined && tier === undefined) return;
-    const own = { ...tier?.topicConfigs, ...lake?.topicConfigs, [MIRROR_CONFIG.topicId]: SOURCE_TOPIC_ID };
+    // The local retention must not exceed the one that comes from the source.
+    const tiering = tier && {
+      ...tier.topicConfigs,
+      ...(this.#plan.policy === 'short' && { 'local.retention.bytes': '0' }),
+    };
+    const own = { ...tiering, ...lake?.topicConfigs, [MIRROR_CONFIG.topicId]: SOURCE_TOPIC_ID };
     const configs = Object.entries(own).map(([name, value]) => ({ name, value }));
     await this.#command(({ clusters }) =>
       this.oracle.isCreated ? Promise.resolve() : createTopic(clusters.target, MIRRORED, { partitions: 1, configs }),
