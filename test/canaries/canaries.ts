@@ -24,6 +24,7 @@ import { LARGE_DATA_CANARIES } from './large-data-canaries.ts';
 import { LEASE_CANARIES } from './lease-canaries.ts';
 import { LINK_CANARIES } from './link-canaries.ts';
 import { LIST_CANARIES } from './list-canaries.ts';
+import { MIRROR_CANARIES } from './mirror-canaries.ts';
 import { OUTAGE_CANARIES } from './outage-canaries.ts';
 import { PROGRESS_CANARIES } from './progress-canaries.ts';
 import { QUEUE_CANARIES } from './queue-canaries.ts';
@@ -1888,4 +1889,5 @@ export const CANARIES: readonly Canary[] = [
   ...VOLUME_CANARIES,
   ...KEPT_SEGMENT_CANARIES,
   ...FLOOR_CANARIES,
+  ...MIRROR_CANARIES,
 ];
