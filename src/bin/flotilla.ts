@@ -3,6 +3,7 @@ import './require-node.ts';
 import { createRequire } from 'node:module';
 import { createProgram } from '../cli/program.ts';
 import { applyAllocatorEnvironment } from '../node/tuning/allocator-environment.ts';
+import { tuneRuntime } from '../node/tuning/tune-runtime.ts';
 import { runProgram } from './run-program.ts';
 
 /** A program of its own, which decides how this process ends. */
@@ -12,4 +13,9 @@ function runBroker(...args: readonly string[]): void {
   createRequire(import.meta.url)('./flotilla-broker.cjs');
 }
 
-runProgram(createProgram(runBroker));
+function tuneProcess(): void {
+  applyAllocatorEnvironment();
+  tuneRuntime(0);
+}
+
+runProgram(createProgram(runBroker, tuneProcess));

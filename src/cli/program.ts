@@ -32,8 +32,8 @@ import { addConsoleCommand } from './watch/console.ts';
 import { addDoctorCommand } from './watch/doctor.ts';
 import { addResolveTraceCommand } from './watch/resolve-trace.ts';
 
-/** `runBroker` gets the arguments of flotilla-broker. */
-export function createProgram(runBroker: (...args: readonly string[]) => void): Command {
+/** `runBroker` gets the arguments of flotilla-broker. `tuneProcess` prepares for passing records on without end. */
+export function createProgram(runBroker: (...args: readonly string[]) => void, tuneProcess = (): void => {}): Command {
   const program = new RootCommand('flotilla')
     .description('Manage Flotilla clusters and other clusters that speak the Kafka protocol.')
     .version(VERSION)
@@ -57,7 +57,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addDoctorCommand(program);
   addResolveTraceCommand(program);
   addUpgradeCommand(program);
-  addMirrorCommands(program);
+  addMirrorCommands(program, tuneProcess);
   addAclCommands(program);
   addUserCommands(program);
   addLakeCommands(program);

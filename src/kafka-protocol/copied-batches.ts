@@ -6,7 +6,7 @@ import { ByteWriter } from './byte-writer.ts';
 import { NO_TIMESTAMP, RECORD_BATCH_HEADER_BYTES, type RecordBatch, writeBatchHeader } from './record-batch.ts';
 
 /** A segment can hold that many offsets. */
-const GAP_OFFSETS_MAX = 2 ** 30;
+export const GAP_OFFSETS_MAX = 2 ** 30;
 const AFTER_LEADER_EPOCH = 16;
 /** The key and value of a commit marker, each after its length. */
 const MARKER = Uint8Array.of(8, 0, 0, 0, 1, 12, 0, 0, 0, 0, 0, 0);

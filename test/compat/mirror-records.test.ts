@@ -174,6 +174,6 @@ test('a link that is too slow for large responses still delivers', async () => {
     const { maxBytes = 0 } = question.body as { maxBytes?: number };
     return maxBytes > 200_000 ? Promise.reject(TIMED_OUT) : askOnce(endpoint, question, timeoutMs);
   });
-  const pieces = await Array.fromAsync(readPartitions(client, [{ topic: 'far', partition: 0, from: 0, to: 1 }]));
-  expect(pieces).toMatchObject([{ records: [{ offset: 0 }] }]);
+  const { value } = await readPartitions(client, [{ topic: 'far', partition: 0, from: 0, to: 1 }]).next();
+  expect(value).toMatchObject({ records: [{ offset: 0 }] });
 });

@@ -25,15 +25,16 @@ export interface ExtendedState {
   readonly stableOffset: number;
 }
 
-/** `timeMs` becomes the last activity of the batches' producers. */
+/** `timeMs` becomes the last activity of the batches' producers. A mirror has written the offsets before `copiedTo`. */
 export async function extendState(
   disk: Disk,
   directory: string,
   base: PartitionState,
   timeMs: number,
+  copiedTo = 0,
 ): Promise<ExtendedState> {
   const segments = base.segments.map((each) => new LogSegment(directory, each));
-  const tail = new Tail(base, timeMs);
+  const tail = new Tail(base, timeMs, copiedTo);
   const paths = new Set<string>();
   let unusableBytes = 0;
   for (const file of await logFiles(disk, directory)) {
@@ -70,17 +71,19 @@ class Tail {
   readonly #producers: ProducerStates;
   readonly #transactions: PartitionTransactions;
   readonly #timeMs: number;
+  readonly #copiedTo: number;
   /**
    * Batches do not carry their transaction's number. These producers' open transactions have the lowest possible one.
    */
   readonly #unnumbered = new Map<number, { readonly producerId: number; readonly producerEpoch: number }>();
 
-  constructor(base: PartitionState, timeMs: number) {
+  constructor(base: PartitionState, timeMs: number, copiedTo: number) {
     this.endOffset = base.logEndOffset;
     this.#epochs = new EpochTable(base.epochs);
     this.#producers = decodeProducers(base.producers);
     this.#transactions = PartitionTransactions.decode(base.transactions, this.#producers);
     this.#timeMs = timeMs;
+    this.#copiedTo = copiedTo;
   }
 
   get stableOffset(): number {
@@ -90,7 +93,7 @@ class Tail {
   /** False if the batch does not continue the log. An unfinished snapshot transfer may have left compacted ones. */
   add(batch: RecordBatch): boolean {
     const { baseOffset, leaderEpoch, recordCount, lastOffsetDelta, producerId } = batch;
-    const isCompacted = recordCount <= lastOffsetDelta && !isGapBatch(batch);
+    const isCompacted = recordCount <= lastOffsetDelta && baseOffset >= this.#copiedTo && !isGapBatch(batch);
     if (baseOffset !== this.endOffset || leaderEpoch < this.#epochs.lastEpoch || isCompacted) return false;
     this.#epochs.didAppend(leaderEpoch, baseOffset);
     this.endOffset = batch.lastOffset + 1;

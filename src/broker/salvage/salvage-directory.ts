@@ -7,6 +7,7 @@ import { decodeCheckpointPayload } from '../../raft/driver/replica-codec.ts';
 import { PENDING_SALVAGE_FILE } from '../../raft/identity/wal-directory.ts';
 import type { Disk } from '../../std/disk.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
+import { mirrorIn } from '../../std/mirror-configs.ts';
 import { replaceFile } from '../../std/replace-file.ts';
 import type { MetadataState } from '../cluster/metadata/metadata-state.ts';
 import { decodeMetadataState } from '../cluster/metadata/metadata-state-codec.ts';
@@ -80,7 +81,13 @@ export async function salvageDirectory(
     // A coordinator's state cannot be derived from its records.
     const extended = isInternalTopic(topic)
       ? undefined
-      : await extendState(disk, directory, base, Math.max(base.timeMs, image.clusterTimeMs ?? -1));
+      : await extendState(
+          disk,
+          directory,
+          base,
+          Math.max(base.timeMs, image.clusterTimeMs ?? -1),
+          copiedTo(image, topic, partition),
+        );
     const { logStartOffset: startOffset, logEndOffset: endOffset, timeMs } = extended?.state ?? base;
     const { stableOffset = endOffset, unusableBytes = 0 } = extended ?? {};
     partitions.push({
@@ -137,6 +144,12 @@ export async function foldersOf(
     }
   }
   return [...folders.values()];
+}
+
+function copiedTo({ topics }: MetadataState, topic: string, partition: number): number {
+  const mirror = mirrorIn(topics.get(topic)?.configs ?? new Map());
+  if (mirror === undefined) return 0;
+  return mirror.promotedOffsets === undefined ? Number.POSITIVE_INFINITY : (mirror.promotedOffsets[partition] ?? 0);
 }
 
 function checkpointOf({ replicaId, payload }: CopiedReplica): PartitionCheckpoint {

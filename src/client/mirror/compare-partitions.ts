@@ -1,4 +1,5 @@
 /** Checks that the target's partitions are the beginning of the source's. Nothing else tells a mirror where to go on. */
+import { GAP_OFFSETS_MAX } from '../../kafka-protocol/copied-batches.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { crc32c } from '../../std/crc32c.ts';
@@ -102,7 +103,8 @@ function whyApart(partition: ComparedPartition, { end, sourceStart, sourceEnd }:
       `${name} ends at offset ${end}, but the source was truncated to ${sourceEnd}`,
       startOver(partition.topic),
     );
-  if (end === 0 || end >= sourceStart || partition.acceptsLoss) return undefined;
+  // A first copy begins with a gap, which may take several batches.
+  if (end % GAP_OFFSETS_MAX === 0 || end >= sourceStart || partition.acceptsLoss) return undefined;
   const cause = `The source has deleted offsets ${end} to ${sourceStart - 1} of ${name} before they were copied`;
   return new MirrorStop(cause, acceptLoss(partition.topic));
 }

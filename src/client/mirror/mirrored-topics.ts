@@ -64,7 +64,7 @@ export class MirroredTopics {
         lag: isKnown ? lags.reduce<number>((sum, lag) => sum + lag!, 0) : null,
         lagMs: isKnown && !isPromoted ? Math.round(Math.max(...partitions.map((each) => each.lagMs(nowMs)))) : null,
         total: partitions.reduce((sum, { source }) => sum + (source ? source.end - source.start : 0), 0),
-        problem: isPromoted ? null : (problem ?? partitions.map((each) => each.problem(nowMs)).find(Boolean) ?? null),
+        problem: isPromoted ? null : (problem ?? partitions.map((each) => each.problem).find(Boolean) ?? null),
       };
     });
   }

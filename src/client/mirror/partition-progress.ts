@@ -67,9 +67,12 @@ export class PartitionProgress implements TopicPartition {
     if (this.lag === 0 && nowMs - (this.#failure?.atMs ?? 0) > PATIENCE_MS / 2) this.#failure = undefined;
   }
 
-  problem(nowMs: number): MirrorProblem | undefined {
+  /** A failure that is not repeated is none: among many partitions, the next write may be long in coming. */
+  get problem(): MirrorProblem | undefined {
     const failure = this.#failure;
-    return failure && (failure.problem.isFinal || nowMs - failure.sinceMs > PATIENCE_MS) ? failure.problem : undefined;
+    return failure && (failure.problem.isFinal || failure.atMs - failure.sinceMs > PATIENCE_MS)
+      ? failure.problem
+      : undefined;
   }
 
   isDue(nowMs: number): boolean {

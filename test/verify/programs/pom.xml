@@ -23,7 +23,7 @@
     <profile>
       <id>mirror</id>
       <dependencies>
-        <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>4.3.1</version></dependency>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>4.4.0</version></dependency>
       </dependencies>
     </profile>
     <profile>

@@ -6,7 +6,7 @@ import type { PromoteOptions } from './promote.ts';
 import type { RunOptions } from './run.ts';
 import type { SourceOptions } from './source-client.ts';
 
-export function addMirrorCommands(program: Command): void {
+export function addMirrorCommands(program: Command, tuneProcess: () => void): void {
   const mirror = program
     .command('mirror')
     .description('copy topics and groups from Kafka or another Flotilla, with their offsets');
@@ -33,6 +33,7 @@ export function addMirrorCommands(program: Command): void {
     .option('--acls', "follow the source's ACLs too, and name the users and quotas that cannot be copied", false)
     .option('--schemas <URL>', 'follow the schemas of this registry too, with their ids', someText)
     .option('--schemas-config <FILE>', 'properties for that registry, as in flotilla schemas import', someText)
+    .hook('preAction', tuneProcess)
     .action((options: RunOptions) =>
       withClient(options, async (client) => (await import('./run.ts')).run(client, options)),
     );
