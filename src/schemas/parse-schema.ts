@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
-import { initialBaseURI, type Schema, type SchemaDraft, Validator } from '@cfworker/json-schema';
+import { type SchemaDraft, type SchemaObject, Validator } from '@cfworker/json-schema';
 import { messageOf } from '../std/message-of.ts';
 import type { SchemaSource, SchemaType } from '../std/schema-source.ts';
 import { avroCodec } from './avro/avro-codec.ts';
@@ -166,14 +166,18 @@ function parsePayload(payload: Uint8Array): Json {
   return parseExactJson(Buffer.from(payload.buffer, payload.byteOffset, payload.length).toString(), 'The value');
 }
 
+/** Only a base for relative references. Nothing is fetched. */
+const ROOT_URI = 'https://schemas.invalid/';
+
 /** Returns why a value fails the schema. Only the command line and the console call it, because it runs patterns. */
 function validatorOf({ text, imports }: SchemaSource): (value: unknown) => string | undefined {
   const validator = once(() => {
-    const root = JSON.parse(text) as Schema;
-    const draft = /20\d\d-\d\d|(?<=draft-0)4/.exec(root.$schema ?? '')?.[0] ?? '7';
-    const made = new Validator(root, draft as SchemaDraft);
-    const base = new URL(root.$id ?? '', initialBaseURI);
-    for (const each of imports) made.addSchema(JSON.parse(each.text) as Schema, new URL(each.name, base).href);
+    const { $schema = '', $id = '' } = JSON.parse(text) as SchemaObject;
+    const defaultDraft = (/20\d\d-\d\d|(?<=draft-0)4/.exec($schema)?.[0] ?? '7') as SchemaDraft;
+    const made = new Validator(withoutDrafts(text), { defaultDraft, retrievalURI: ROOT_URI });
+    const base = new URL($id, ROOT_URI);
+    for (const each of imports)
+      made.addSchema(withoutDrafts(each.text), { retrievalURI: new URL(each.name, base).href });
     return made;
   });
   return (value) => {
@@ -187,6 +191,11 @@ function validatorOf({ text, imports }: SchemaSource): (value: unknown) => strin
       return messageOf(error);
     }
   };
+}
+
+/** The validator rejects draft 6, and a mix of drafts. */
+function withoutDrafts(text: string): SchemaObject {
+  return JSON.parse(text, (key, value) => (key === '$schema' && typeof value === 'string' ? undefined : value));
 }
 
 /** A recursive type lets a value, or a pair of schemas, nest deeper than the stack allows. */

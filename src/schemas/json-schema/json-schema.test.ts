@@ -52,6 +52,20 @@ describe('a JSON Schema', () => {
     expect(() => schema.fromJson('{"b":1}')).toThrow(/"b"/);
   });
 
+  it.each([
+    [{ $schema: 'http://json-schema.org/draft-06/schema#' }, {}],
+    [
+      { $schema: 'http://json-schema.org/draft-07/schema#' },
+      { $schema: 'https://json-schema.org/draft/2020-12/schema' },
+    ],
+    [{ $id: 'https://example.com/shop/order.json' }, { $id: 'https://example.com/other.json' }],
+    [{ $id: 'order' }, { $id: 'a.json' }],
+  ])('validates with %j and a reference with %j', (root, imported) => {
+    const schema = json({ ...closed({ a: { $ref: 'a.json' } }), ...root }, { 'a.json': { ...integer, ...imported } });
+    expect(() => schema.fromJson('{"a":1}')).not.toThrow();
+    expect(() => schema.fromJson('{"a":"x"}')).toThrow(/^a: .*integer/);
+  });
+
   it('keeps in the rest what its columns cannot hold', () => {
     const schema = json(
       open({
@@ -149,7 +163,9 @@ describe('the compatibility of JSON Schemas', () => {
         expect(problemsOf('JSON', writer, writer)).toEqual([]);
         if (JSON.stringify(reader) === JSON.stringify(writer) || problemsOf('JSON', reader, writer).length > 0) return;
         proven++;
-        const [read, written] = [reader, writer].map((schema) => new Validator(structuredClone(schema), '7'));
+        const [read, written] = [reader, writer].map(
+          (schema) => new Validator(structuredClone(schema), { defaultDraft: '7' }),
+        );
         expect(values.filter((value) => written!.validate(value).valid && !read!.validate(value).valid)).toEqual([]);
       }),
       { numRuns: Number(process.env.SCHEMA_RUNS ?? 600) },
