@@ -13,10 +13,10 @@ const MARKER = Uint8Array.of(8, 0, 0, 0, 1, 12, 0, 0, 0, 0, 0, 0);
 
 /** The same records, without their producer and transaction. */
 export function copyOfBatch(batch: RecordBatch): Uint8Array {
-  const { baseOffset, codec, isLogAppendTime, lastOffsetDelta, maxTimestamp, recordCount } = batch;
+  const { baseOffset, codec, isLogAppendTime, lastOffsetDelta, recordCount } = batch;
   const bytes = Buffer.from(batch.bytes);
-  const kept = { baseOffset, codec, isLogAppendTime, lastOffsetDelta, maxTimestamp, recordCount };
-  writeBatchHeader(bytes, { ...kept, baseTimestamp: undefined });
+  const kept = { baseOffset, codec, isLogAppendTime, lastOffsetDelta, recordCount };
+  writeBatchHeader(bytes, { ...kept, baseTimestamp: undefined, maxTimestamp: undefined });
   return bytes;
 }
 

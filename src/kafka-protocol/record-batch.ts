@@ -226,9 +226,9 @@ export interface BatchHeader {
   readonly isTransactional?: boolean | undefined;
   readonly isControl?: boolean | undefined;
   readonly lastOffsetDelta: number;
-  /** Undefined keeps the existing bytes, since a producer's value may not be a safe integer. */
+  /** For both, undefined keeps the existing bytes, since a producer's value may not be a safe integer. */
   readonly baseTimestamp: number | undefined;
-  readonly maxTimestamp: number;
+  readonly maxTimestamp: number | undefined;
   readonly producerId?: number | undefined;
   readonly producerEpoch?: number | undefined;
   readonly baseSequence?: number | undefined;
@@ -251,7 +251,7 @@ export function writeBatchHeader(bytes: Uint8Array, header: BatchHeader): void {
   );
   view.setInt32(23, header.lastOffsetDelta);
   if (header.baseTimestamp !== undefined) setInt64(view, 27, header.baseTimestamp);
-  setInt64(view, 35, header.maxTimestamp);
+  if (header.maxTimestamp !== undefined) setInt64(view, 35, header.maxTimestamp);
   setInt64(view, 43, header.producerId ?? NO_PRODUCER_ID);
   view.setInt16(51, header.producerEpoch ?? -1);
   view.setInt32(53, header.baseSequence ?? -1);

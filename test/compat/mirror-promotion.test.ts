@@ -1,7 +1,7 @@
 /** Moving groups and producers to the target of a mirror. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commitOffsets, committedOffsets } from '../../src/client/admin/group-positions.ts';
-import { setGroupState, storeGroupOffsets } from '../../src/client/mirror/group-offsets.ts';
+import { readGroupState, setGroupState, storeGroupOffsets } from '../../src/client/mirror/group-offsets.ts';
 import { MirrorPair, type Side, SOON } from '../support/mirror-pair.ts';
 import { connected } from '../support/testing-package.ts';
 
@@ -130,4 +130,33 @@ test('a forced promotion says what is missing, and its group skips no new record
   await target.send('mail', ['new']);
   const { seen } = await target.consume('mail', 'mailer');
   await expect.poll(() => seen, SOON).toEqual(['new']);
+});
+
+test('groups are held up before their topic arrives, and several are promoted at once', async () => {
+  await source.flotilla('topics create early');
+  await source.send('early', ['a', 'b']);
+  for (const group of ['first', 'second']) await commit(source, group, 'early', 1);
+  const schemas = Promise.withResolvers<string[]>();
+  pair.mirror('early', false, { copySchemas: () => schemas.promise });
+  const client = target.client();
+  for (const group of ['first', 'second'])
+    await expect.poll(() => readGroupState(client, group), SOON).toBe('following');
+  expect(await target.flotilla('topics list')).not.toContain('early');
+  schemas.resolve([]);
+  await pair.untilCopied('early');
+  expect(await target.flotilla('mirror promote --group first --group second')).toMatch(
+    /first is promoted.*second is promoted/s,
+  );
+});
+
+test('schemas that cannot be copied show in the status, and block a promotion', async () => {
+  await source.flotilla('topics create typed');
+  const stop = pair.mirror('typed', false, {
+    copySchemas: () => Promise.reject(new Error('Id 10 means another schema')),
+  });
+  await expect.poll(async () => (await pair.topicStatus('typed'))?.problem?.cause, SOON).toContain('Id 10');
+  await expect(target.flotilla('mirror promote typed')).rejects.toThrow('Id 10');
+  await stop();
+  pair.mirror('typed');
+  await expect.poll(() => target.flotilla('mirror promote typed').catch(String), SOON).toContain('is promoted');
 });

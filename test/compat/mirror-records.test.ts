@@ -3,7 +3,8 @@
 import { CompressionTypes } from 'kafkajs';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { TIMED_OUT } from '../../src/client/connection.ts';
-import { readPartitions } from '../../src/client/consumer/read-partitions.ts';
+import type { Fetched } from '../../src/client/consumer/fetched-pieces.ts';
+import { readFetched, readPartitions } from '../../src/client/consumer/read-partitions.ts';
 import { requireOffsets } from '../../src/client/list-offsets.ts';
 import { partitionsOf } from '../../src/client/topic-partition.ts';
 import { MirrorPair, type Side, SOON } from '../support/mirror-pair.ts';
@@ -176,4 +177,19 @@ test('a link that is too slow for large responses still delivers', async () => {
   });
   const { value } = await readPartitions(client, [{ topic: 'far', partition: 0, from: 0, to: 1 }]).next();
   expect(value).toMatchObject({ records: [{ offset: 0 }] });
+});
+
+test('timestamps in nanoseconds and batches that are too large to decode are copied and promoted', async () => {
+  await source.flotilla('topics create strange --config message.timestamp.after.max.ms=9223372036854775807');
+  const producer = await connected(source.kafka.producer());
+  await producer.send({ topic: 'strange', messages: [{ partition: 0, value: 'a', timestamp: `${2n ** 60n}` }] });
+  const messages = [{ partition: 0, value: Buffer.alloc(2 ** 26 + 1) }];
+  await producer.send({ topic: 'strange', messages, compression: CompressionTypes.GZIP });
+  pair.mirror('strange');
+  await expect.poll(() => target.flotilla('mirror promote strange').catch(String), SOON).toContain('is promoted');
+  const range = { topic: 'strange', partition: 0, from: 0, to: 1 };
+  const baseTime = ({ records }: Fetched) => [{ next: 1, baseTime: Buffer.from(records!).readBigInt64BE(27) }];
+  const { value } = await readFetched(target.client(), [range], {}, baseTime).next();
+  expect(value).toMatchObject({ baseTime: 2n ** 60n });
+  expect(await boundsOf(target, 'strange')).toEqual(await boundsOf(source, 'strange'));
 });

@@ -3,7 +3,7 @@ import { Kafka, logLevel } from 'kafkajs';
 import { expect, onTestFinished } from 'vitest';
 import type { MirrorStatus } from '../../src/admin-api/mirror.ts';
 import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
-import { runMirror } from '../../src/client/mirror/run-mirror.ts';
+import { type MirrorOptions, runMirror } from '../../src/client/mirror/run-mirror.ts';
 import { InspectedCluster } from './inspected-cluster.ts';
 import { runFlotilla } from './run-flotilla.ts';
 import { connected } from './testing-package.ts';
@@ -79,7 +79,7 @@ export class MirrorPair {
   }
 
   /** Returns a function that stops it. */
-  mirror(prefix: string, acceptsLoss = false) {
+  mirror(prefix: string, acceptsLoss = false, more: Partial<MirrorOptions> = {}) {
     const [source, target] = [this.source.client(), this.target.client()];
     const abort = new AbortController();
     const ended = runMirror(
@@ -92,6 +92,7 @@ export class MirrorPair {
         acceptsLoss: () => acceptsLoss,
         onReport() {},
         onTask() {},
+        ...more,
       },
     );
     const stop = async () => {

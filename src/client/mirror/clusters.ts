@@ -24,7 +24,7 @@ export function problemOf(error: unknown): MirrorProblem {
   if (error instanceof MirrorStop) return error.problem;
   const remedy = isFinalError(error)
     ? 'Resolve that, and the mirror goes on'
-    : 'Check both clusters. The mirror keeps trying';
+    : 'Check both clusters and their quotas. The mirror keeps trying';
   return mirrorProblem(messageOf(error), remedy, isFinalError(error));
 }
 
@@ -35,7 +35,10 @@ export function onSource(error: Error): never {
 }
 
 export async function expectMirrors(target: KafkaClient): Promise<void> {
-  const problem = whyLacking('The target of a mirror', LEVEL.mirrors, (await readFeatureLevel(target)).before);
+  const { before, highest } = await readFeatureLevel(target);
+  if (highest === 1)
+    throw new Error('The target is not Flotilla. --bootstrap-server names the target, and --from the source');
+  const problem = whyLacking('The target of a mirror', LEVEL.mirrors, before);
   if (problem !== undefined) throw new Error(problem);
 }
 

@@ -3,7 +3,8 @@ import { GAP_OFFSETS_MAX } from '../../kafka-protocol/copied-batches.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import { type ReadRange, readPartitions } from '../consumer/read-partitions.ts';
+import { type Fetched, fetchedPieces, type Piece } from '../consumer/fetched-pieces.ts';
+import { type ReadRange, readFetched } from '../consumer/read-partitions.ts';
 import type { KafkaClient } from '../kafka-client.ts';
 import { offsetsAt } from '../list-offsets.ts';
 import { nameOf, type TopicPartition } from '../topic-partition.ts';
@@ -83,15 +84,16 @@ async function boundsOf(
   ]);
   const theirs = await Promise.all([
     offsetsAt(source, partitions, 'earliest', soon),
-    offsetsAt(source, partitions, 'latest', { ...soon, isolation: 'read_committed' }),
     offsetsAt(source, partitions, 'latest', soon),
   ]).catch(onSource);
+  // Asked before the end, it could be lower without any transaction.
+  theirs.push(await offsetsAt(source, partitions, 'latest', { ...soon, isolation: 'read_committed' }).catch(onSource));
   return partitions.map((_, at) => {
     const offsets = [...ours, ...theirs].map((each) => each[at]!);
     const failed = offsets.findIndex((each) => each instanceof Error);
     if (failed >= ours.length) return new Error(`On the source: ${(offsets[failed] as Error).message}`);
     if (failed >= 0) return offsets[failed] as Error;
-    const [start, end, sourceStart, sourceStable, sourceEnd] = offsets as [number, number, number, number, number];
+    const [start, end, sourceStart, sourceEnd, sourceStable] = offsets as [number, number, number, number, number];
     return { start, end, sourceStart, sourceStable, sourceEnd };
   });
 }
@@ -115,12 +117,20 @@ export async function digestsIn(
   ranges: readonly ReadRange[],
 ): Promise<Map<string, Digests | Error>> {
   const found = new Map<string, Digests | Error>();
-  for await (const piece of readPartitions(client, ranges, READ)) {
+  for await (const piece of readFetched(client, ranges, READ, withUnreadable)) {
     const digests = piece.problem === undefined ? (found.get(nameOf(piece)) ?? new Map()) : new Error(piece.problem);
     found.set(nameOf(piece), digests);
-    if (digests instanceof Map) for (const record of piece.records) digests.set(record.offset, digestOf(record));
+    if (!(digests instanceof Map)) continue;
+    for (const record of piece.records) digests.set(record.offset, digestOf(record));
+    if ('unreadable' in piece) digests.set(piece.next - 1, piece.unreadable);
   }
   return found;
+}
+
+/** A batch that cannot be decoded, such as a huge one, is copied all the same. Both sides must then fail alike. */
+function* withUnreadable(fetched: Fetched, range: ReadRange): Generator<Piece | (Piece & { unreadable: string })> {
+  for (const { problem, ...piece } of fetchedPieces(fetched, range))
+    yield problem === undefined ? piece : { ...piece, unreadable: problem };
 }
 
 export function digestOf({ timestamp, key, value, headers }: LogRecord): string {

@@ -2,6 +2,7 @@
 import { copyOfBatch, gapBatches } from '../../kafka-protocol/copied-batches.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { iterateBatches, NO_PRODUCER_ID, type RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import { messageOf } from '../../std/message-of.ts';
 import { type Fetched, visibilityIn } from '../consumer/fetched-pieces.ts';
 
 export interface CopiedPiece {
@@ -32,15 +33,16 @@ export function copiedPiece(fetched: Fetched, from: number): CopiedPiece {
       piece.epoch = Math.max(piece.epoch, batch.leaderEpoch);
       if (isCopied && batch.baseOffset < piece.next) throw new ProtocolError('It begins before the end of the copy');
       piece.isCompacted ||= batch.baseOffset > piece.next || lacksRecords(batch);
+      if (isCopied) {
+        piece.batches.push(...gapBatches(copiedTo, batch.baseOffset), copyOfBatch(batch));
+        piece.lastMs = batch.maxTimestamp;
+        copiedTo = batch.lastOffset + 1;
+      }
       piece.next = batch.lastOffset + 1;
-      if (!isCopied) continue;
-      piece.batches.push(...gapBatches(copiedTo, batch.baseOffset), copyOfBatch(batch));
-      piece.lastMs = batch.maxTimestamp;
-      copiedTo = piece.next;
     }
   } catch (error) {
-    if (!(error instanceof ProtocolError)) throw error;
-    flaw = error.message;
+    // Thrown on, it would end the copies of all partitions.
+    flaw = messageOf(error);
   }
   piece.batches.push(...gapBatches(copiedTo, piece.next));
   return flaw === undefined ? piece : { ...piece, flaw };

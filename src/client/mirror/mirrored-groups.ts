@@ -19,18 +19,23 @@ const GROUPS_AT_ONCE = 8;
 /** Offsets that are not committed again expire. */
 const RENEWAL_MS = 3_600_000;
 
+interface Scope {
+  hasTopic(topic: string): boolean;
+  hasGroup(group: string): boolean;
+}
+
 export class MirroredGroups {
   readonly #clusters: Clusters;
   readonly #topics: ReadonlyMap<string, MirroredTopic>;
-  readonly #matches: (group: string) => boolean;
+  readonly #scope: Scope;
   /** What was last stored for each group, so that an idle one costs the target nothing. */
   readonly #stored = new Map<string, { readonly text: string; readonly atMs: number }>();
   #problems = new Map<string, MirrorProblem | null>();
 
-  constructor(clusters: Clusters, topics: ReadonlyMap<string, MirroredTopic>, matches: (group: string) => boolean) {
+  constructor(clusters: Clusters, topics: ReadonlyMap<string, MirroredTopic>, scope: Scope) {
     this.#clusters = clusters;
     this.#topics = topics;
-    this.#matches = matches;
+    this.#scope = scope;
   }
 
   reports(): GroupReport[] {
@@ -39,7 +44,7 @@ export class MirroredGroups {
 
   async refresh(): Promise<void> {
     const groups = (await listGroups(this.#clusters.source).catch(onSource)).filter(({ group }) =>
-      this.#matches(group),
+      this.#scope.hasGroup(group),
     );
     const problems = new Map<string, MirrorProblem | null>();
     const follow = async (listed: ListedGroup): Promise<void> => {
@@ -51,18 +56,20 @@ export class MirroredGroups {
     for (const group of this.#stored.keys()) if (!problems.has(group)) this.#stored.delete(group);
   }
 
-  /** Undefined if the group reads no mirrored topic. */
+  /** Undefined if the group reads no chosen topic. It is held up even before the target has that topic. */
   async #follow({ group, state, type }: ListedGroup): Promise<MirrorProblem | null | undefined> {
     const { source, target } = this.#clusters;
     const isMirrored = ({ topic, partition }: TopicPartition): boolean =>
       partition < (this.#topics.get(topic)?.partitionCount ?? 0);
     const members = state === 'Empty' ? [] : (await describeGroup(source, group).catch(onSource)).members;
-    const assigned = members.flatMap(({ partitions }) => partitions).filter(isMirrored);
+    const isChosen = ({ topic }: TopicPartition): boolean => this.#scope.hasTopic(topic);
+    const assigned = members.flatMap(({ partitions }) => partitions).filter(isChosen);
     if (type.toLowerCase() === 'share') return assigned.length === 0 ? undefined : shareGroupProblem(group);
-    const offsets = (await readGroupOffsets(source, group).catch(onSource)).offsets.filter(isMirrored);
-    if (offsets.length + assigned.length === 0) return undefined;
+    const chosen = (await readGroupOffsets(source, group).catch(onSource)).offsets.filter(isChosen);
+    if (chosen.length + assigned.length === 0) return undefined;
+    const offsets = chosen.filter(isMirrored);
     const committed = new Set(offsets.map(nameOf));
-    const uncommitted = assigned.filter((each) => !committed.has(nameOf(each)));
+    const uncommitted = assigned.filter((each) => isMirrored(each) && !committed.has(nameOf(each)));
     const [text, atMs] = [JSON.stringify([offsets, uncommitted]), target.clock.monotonicMs()];
     const stored = this.#stored.get(group);
     if (stored?.text === text && atMs - stored.atMs < RENEWAL_MS) return null;

@@ -65,6 +65,11 @@ export async function promoteGroup(
     );
     const ahead = value.find(({ topic, wanted }) => wanted !== undefined && !mirrors.get(topic)!.promotedOffsets);
     if (ahead === undefined) return { value };
+    const [end] = await requireOffsets(source, [ahead], 'latest').catch(onSource);
+    if (ahead.wanted! > end!)
+      throw new Error(
+        `Group ${group} is at offset ${ahead.wanted} of ${nameOf(ahead)}, which ends at ${end}. Reset the group on the source`,
+      );
     return {
       obstacle: `Group ${group} is at offset ${ahead.wanted} of ${nameOf(ahead)}, and the copy at ${ahead.offset}. Keep the mirror running`,
     };

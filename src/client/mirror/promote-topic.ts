@@ -1,4 +1,5 @@
 /** Ends the mirroring of a topic, so that producers can write to it. */
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { counted } from '../../std/counted.ts';
 import { MIRROR_CONFIG, type MirrorConfigs } from '../../std/mirror-configs.ts';
 import { alterConfigs } from '../configs.ts';
@@ -11,10 +12,12 @@ import { comparePartitions } from './compare-partitions.ts';
 import { followTopic, readMirror } from './follow-topic.ts';
 
 export async function requireMirror(target: KafkaClient, topic: string): Promise<MirrorConfigs> {
-  await partitionsOf(target, topic);
-  const mirror = await readMirror(target, topic);
+  const exists = (await target.metadata([topic])).topics[0]?.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  const mirror = exists ? await readMirror(target, topic) : undefined;
   if (mirror === undefined)
-    throw new Error(`Topic ${topic} is not a mirror. flotilla mirror status lists those that are`);
+    throw new Error(
+      `Topic ${topic} is not a mirror in this cluster. flotilla mirror status lists those that are, and the groups`,
+    );
   return mirror;
 }
 

@@ -1,6 +1,13 @@
 /** A running mirror. Its tasks repeat on their own, so that a slow one holds up no other. */
 
-import { type GroupReport, MIRROR, type TopicReport } from '../../admin-api/mirror.ts';
+import {
+  type GroupReport,
+  MIRROR,
+  type MirrorProblem,
+  mirrorProblem,
+  type TopicReport,
+} from '../../admin-api/mirror.ts';
+import { messageOf } from '../../std/message-of.ts';
 import { runCommand } from '../admin/run-command.ts';
 import { addressOf, type Endpoint } from '../kafka-client.ts';
 import { type Clusters, expectMirrors, expectTwoClusters } from './clusters.ts';
@@ -10,6 +17,8 @@ import { MirroredTopics } from './mirrored-topics.ts';
 import { PartitionKeeper } from './partition-keeper.ts';
 
 const EVERY_MS = { copies: 250, bounds: 1000, report: 1000, groups: 2000, topics: 5000, acls: 10_000, schemas: 10_000 };
+export const SCHEMAS_FAIL = 'The schemas cannot be copied';
+const SCHEMAS_REMEDY = 'Until that is resolved, records may be decoded wrongly here';
 export type MirrorTask = keyof typeof EVERY_MS;
 
 export interface MirrorReport {
@@ -41,19 +50,32 @@ export async function runMirror(clusters: Clusters, options: MirrorOptions): Pro
   await expectMirrors(target);
   await expectTwoClusters(clusters);
   const topics = new MirroredTopics(clusters, options.hasTopic, options.servers.map(addressOf).join());
-  const groups = new MirroredGroups(clusters, topics.byName, options.hasGroup);
+  const groups = new MirroredGroups(clusters, topics.byName, options);
+  const notes = { acls: [] as readonly string[], schemas: [] as readonly string[] };
+  let schemaProblem: MirrorProblem | null = null;
+  async function copySchemas(): Promise<void> {
+    try {
+      notes.schemas = (await options.copySchemas?.()) ?? [];
+      schemaProblem = null;
+    } catch (error) {
+      schemaProblem = mirrorProblem(`${SCHEMAS_FAIL}. ${messageOf(error)}`, SCHEMAS_REMEDY, false);
+      throw error;
+    }
+  }
+  // Before the first record, so that no early consumer reads it, or lacks its schema. Their tasks report any failure.
+  await Promise.allSettled([groups.refresh(), copySchemas()]);
   await topics.refresh();
   if (signal.aborted) return;
   const keeper = new PartitionKeeper(clusters, topics.byName, options.acceptsLoss);
   const acls = options.copiesAcls ? new MirroredAcls(clusters) : undefined;
-  const notes = { acls: [] as readonly string[], schemas: [] as readonly string[] };
   async function report(): Promise<void> {
     const reports = { topics: topics.reports(), groups: groups.reports() };
     options.onReport({
       ...reports,
       notes: [...[...topics.byName.values()].flatMap((topic) => topic.notes), ...notes.acls, ...notes.schemas],
     });
-    await runCommand(target, MIRROR.report, reports);
+    const withSchemas = reports.topics.map((each) => ({ ...each, problem: each.problem ?? schemaProblem }));
+    await runCommand(target, MIRROR.report, { ...reports, topics: withSchemas });
   }
   const tasks: Record<MirrorTask, () => Promise<void>> = {
     copies: () => keeper.startCopies(),
@@ -63,9 +85,7 @@ export async function runMirror(clusters: Clusters, options: MirrorOptions): Pro
     async acls() {
       notes.acls = (await acls?.refresh()) ?? [];
     },
-    async schemas() {
-      notes.schemas = (await options.copySchemas?.()) ?? [];
-    },
+    schemas: copySchemas,
     report,
   };
   const timers = new Map<MirrorTask, { cancel(): void }>();

@@ -1,10 +1,12 @@
 /** The options of `flotilla mirror`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { addConnectionOptions, parseEndpoints, withClient } from '../../connection-options.ts';
-import { commaList, duration, someText } from '../../option-values.ts';
+import { commaList, duration, repeatable, someText } from '../../option-values.ts';
 import type { PromoteOptions } from './promote.ts';
 import type { RunOptions } from './run.ts';
 import type { SourceOptions } from './source-client.ts';
+
+const ALL = /^/;
 
 export function addMirrorCommands(program: Command, tuneProcess: () => void): void {
   const mirror = program
@@ -21,14 +23,12 @@ export function addMirrorCommands(program: Command, tuneProcess: () => void): vo
   withSource('run', 'copy until it is stopped; it can be stopped at any time, and goes on where it was')
     .requiredOption('--topics <PATTERN>', "a regular expression for whole names, such as 'orders|refunds'", pattern)
     .addOption(
-      new Option('--groups <PATTERN>', 'the same for the groups that read them')
-        .argParser(pattern)
-        .default(pattern('.*'), 'all'),
+      new Option('--groups <PATTERN>', 'the same for the groups that read them').argParser(pattern).default(ALL, 'all'),
     )
     .option(
       '--accept-loss <TOPICS>',
       'go on with these topics although the source has removed records that they lack',
-      commaList,
+      repeatable(commaList),
     )
     .option('--acls', "follow the source's ACLs too, and name the users and quotas that cannot be copied", false)
     .option('--schemas <URL>', 'follow the schemas of this registry too, with their ids', someText)
@@ -44,7 +44,11 @@ export function addMirrorCommands(program: Command, tuneProcess: () => void): vo
     );
   withSource('promote', 'let the producers of a topic, or the consumers of a group, go on in this cluster', asMirrored)
     .argument('[TOPIC...]')
-    .option('--group <GROUP>', 'promote this group', someText)
+    .option(
+      '--group <GROUP>',
+      'promote this group (repeatable)',
+      repeatable((text) => [someText(text)]),
+    )
     .option('--ignore-other-topics', "leave behind the group's offsets in topics that are not mirrored", false)
     .addOption(
       new Option('--wait <DURATION>', 'how long to wait for the source to stop, and for the copy')
@@ -63,11 +67,13 @@ export function addMirrorCommands(program: Command, tuneProcess: () => void): vo
     );
 }
 
-function pattern(text: string): RegExp {
+/** A repeated option matches either pattern. */
+function pattern(text: string, before?: RegExp): RegExp {
   if (text.includes(',') && !text.includes('{'))
     throw new InvalidArgumentError("Separate the names with |, as in 'orders|refunds'.");
   try {
-    return new RegExp(`^(?:${new RegExp(text).source})$`, 's');
+    const own = `^(?:${new RegExp(text).source})$`;
+    return new RegExp(before === undefined || before === ALL ? own : `${before.source}|${own}`, 's');
   } catch (error) {
     throw new InvalidArgumentError(`${(error as Error).message}. For any name, write '.*'.`);
   }

@@ -4,6 +4,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts';
 import { copyLate } from '../../../client/mirror/copy-late.ts';
 import { forceGroup, type PromotedOffset, promoteGroup } from '../../../client/mirror/promote-group.ts';
 import { forceTopic, promoteTopic, requireMirror } from '../../../client/mirror/promote-topic.ts';
+import { SCHEMAS_FAIL } from '../../../client/mirror/run-mirror.ts';
 import { nameOf } from '../../../client/topic-partition.ts';
 import { ageText } from '../../../std/age-text.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
@@ -13,14 +14,14 @@ import { type SourceOptions, sourceServers, withSource } from './source-client.t
 import { readStatus } from './status.ts';
 
 export interface PromoteOptions extends SourceOptions {
-  readonly group?: string;
+  readonly group?: readonly string[];
   readonly ignoreOtherTopics: boolean;
   readonly wait: number;
   readonly force: boolean;
 }
 
 export async function promote(target: KafkaClient, topics: readonly string[], options: PromoteOptions): Promise<void> {
-  const { group } = options;
+  const { group: groups = [] } = options;
   const status = (await readStatus(target)).topics;
   for (const topic of topics) await requireMirror(target, topic);
   if (options.force) {
@@ -30,17 +31,17 @@ export async function promote(target: KafkaClient, topics: readonly string[], op
         await forceTopic(target, topic),
         status.find((each) => each.topic === topic),
       );
-    if (group !== undefined) printGroup(group, await forceGroup(target, group), true);
+    for (const group of groups) printGroup(group, await forceGroup(target, group), true);
     return;
   }
-  const sources = new Set(
-    status.filter(({ topic }) => topics.length === 0 || topics.includes(topic)).map(({ source }) => source),
-  );
-  sources.delete('');
-  const servers = await sourceServers(options, async () => (sources.size === 1 ? [...sources][0] : undefined));
+  const concerned = status.filter(({ topic }) => topics.length === 0 || topics.includes(topic));
+  const problem = concerned.find((each) => each.problem?.cause.startsWith(SCHEMAS_FAIL))?.problem;
+  if (problem)
+    throw new Error(`${problem.cause}. Resolve that, or start the mirror without --schemas. Nothing was promoted`);
+  const servers = await sourceServers(options, async () => onlySource(concerned));
   const patience = { waitMs: options.wait, onWaiting: (reason: string) => progress(`Waiting: ${reason}`) };
   await withSource(options, servers, async (source) => {
-    if (group !== undefined) {
+    for (const group of groups) {
       const ignoresOtherTopics = options.ignoreOtherTopics;
       printGroup(group, await promoteGroup({ source, target }, group, { ...patience, ignoresOtherTopics }), false);
     }
@@ -59,6 +60,13 @@ export async function copyLateRecords(target: KafkaClient, topic: string, option
   const { copied, lost } = await withSource(options, servers, (source) => copyLate({ source, target }, topic));
   print(`Appended ${counted(copied, 'late record')} to topic ${topic}.`);
   if (lost > 0) printProblem(`The source had already deleted ${counted(lost, 'further offset')}`);
+}
+
+function onlySource(topics: readonly MirroredTopic[]): string | undefined {
+  const sources = [...new Set(topics.map(({ source }) => source).filter(Boolean))];
+  if (sources.length > 1)
+    throw new Error(`The topics are mirrored from ${sources.join(' and ')}. Choose one with --from`);
+  return sources[0];
 }
 
 function printForced(topic: string, ends: readonly number[], before: MirroredTopic | undefined): void {

@@ -2,7 +2,7 @@
 
 import type { MirrorProblem, TopicReport } from '../../../admin-api/mirror.ts';
 import type { KafkaClient } from '../../../client/kafka-client.ts';
-import { type MirrorReport, type MirrorTask, runMirror } from '../../../client/mirror/run-mirror.ts';
+import { type MirrorReport, type MirrorTask, runMirror, SCHEMAS_FAIL } from '../../../client/mirror/run-mirror.ts';
 import { importRegistry } from '../../../client/schemas/import-registry.ts';
 import { registryOf } from '../../../client/schemas/registry-of.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
@@ -28,11 +28,13 @@ const TASK_FAILURES: Readonly<Record<MirrorTask, string>> = {
   groups: 'The groups cannot be listed',
   topics: 'New topics and configs cannot be read',
   acls: 'The ACLs cannot be copied',
-  schemas: 'The schemas cannot be copied',
+  schemas: SCHEMAS_FAIL,
   report: 'The lag cannot be reported to the controller',
 };
 
 export async function run(target: KafkaClient, options: RunOptions): Promise<void> {
+  const stray = options.acceptLoss?.find((topic) => !options.topics.test(topic));
+  if (stray !== undefined) throw new Error(`--accept-loss names ${stray}, which does not match --topics`);
   const servers = await sourceServers(options);
   const stop = new AbortController();
   const lines = new ChangedLines();
@@ -73,17 +75,18 @@ function show({ topics, groups, notes }: MirrorReport, lines: ChangedLines): voi
   lines.problem('none', topics.length === 0 ? 'No topic of the source matches --topics yet' : undefined);
   for (const note of notes) lines.once(`Note: ${note}`);
   for (const report of topics) {
-    const { topic, lag, lagMs, problem } = report;
+    const { topic, lag, lagMs, total, problem } = report;
     const isLate = Boolean(lag) && lagMs === null;
     const copy = flotillaCommand('mirror', 'copy-late', { operand: topic });
     const late = `The source has records of topic ${topic} from after its promotion. Move their producer, and run ${copy}`;
     lines.problem(`topic ${topic}`, isLate ? late : problemText(`Topic ${topic}`, problem));
     if (problem === null && lagMs !== null) lines.once(`Copying topic ${topic}`);
-    if (problem === null && lagMs !== null && lagMs < 5000) lines.once(`Topic ${topic} has caught up`);
+    if (problem === null && lagMs !== null && lagMs < 5000 && lag! <= total / 100)
+      lines.once(`Topic ${topic} has caught up`);
   }
   for (const { group, problem } of groups) {
     lines.problem(`group ${group}`, problemText(`Group ${group}`, problem));
-    if (problem === null) lines.once(`Following group ${group}`);
+    if (problem === null) lines.once(`Found group ${group}`);
   }
   progress(progressText(topics.filter(({ lagMs }) => lagMs !== null)));
 }
@@ -100,7 +103,8 @@ function progressText(topics: readonly TopicReport[]): string {
   const total = topics.reduce((sum, each) => sum + each.total, 0);
   const share = total === 0 ? 1 : 1 - lag / total;
   const bar = '█'.repeat(Math.floor(share * BAR_WIDTH)).padEnd(BAR_WIDTH, '░');
-  return `${bar} ${Math.floor(100 * share)}%, ${counted(lag, 'record')} behind in ${counted(topics.length, 'topic')}`;
+  // A narrow terminal cuts off the end.
+  return `${Math.floor(100 * share)}%, ${counted(lag, 'record')} behind in ${counted(topics.length, 'topic')} ${bar}`;
 }
 
 /** Prints a problem when it begins and ends, and again each minute. */

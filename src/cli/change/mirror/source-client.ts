@@ -1,4 +1,3 @@
-import { CLOSED } from '../../../client/connection.ts';
 import type { Endpoint, KafkaClient } from '../../../client/kafka-client.ts';
 import { readBootstrapServers } from '../../client-properties.ts';
 import { type ConnectionOptions, createClient, parseEndpoints } from '../../connection-options.ts';
@@ -28,7 +27,7 @@ export async function withSource<T>(
   const source = createClient({ bootstrapServer: servers, timeout, commandConfig: fromConfig });
   try {
     await source.metadata([]).catch((error: Error) => {
-      const needsConfig = fromConfig === undefined && (error.cause ?? error) === CLOSED;
+      const needsConfig = fromConfig === undefined && !/ECONNREFUSED|ENOTFOUND/.test(error.message);
       throw new Error(
         `On the source: ${error.message}${needsConfig ? '. If it requires TLS or SASL, pass --from and --from-config FILE' : ''}`,
       );
