@@ -12,7 +12,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'deployment.md#install npm run package': '`verify -- package` packs and installs, into a prefix of its own',
   'deployment.md#with-systemd useradd': 'It would add a user to the machine that runs the checks',
   'deployment.md#stack-traces journalctl': "It needs systemd's journal. The package's tests resolve real traces",
-  'deployment.md#in-kubernetes podman': "It needs a registry. `verify -- deployment` replays the Containerfile's steps",
+  'deployment.md#in-kubernetes podman': 'It needs a registry. `verify -- image` builds the image',
   'upgrades.md#restart-the-brokers npm install': '`verify -- package` installs, into a prefix of its own',
 };
 

@@ -1,6 +1,7 @@
 /** What `flotilla` starts as a process. */
 import './require-node.ts';
 import { createRequire } from 'node:module';
+import { kafkaToolAt } from '../cli/kafka-tools/kafka-tools.ts';
 import { createProgram } from '../cli/program.ts';
 import { applyAllocatorEnvironment } from '../node/tuning/allocator-environment.ts';
 import { tuneRuntime } from '../node/tuning/tune-runtime.ts';
@@ -18,4 +19,4 @@ function tuneProcess(): void {
   tuneRuntime(0);
 }
 
-runProgram(createProgram(runBroker, tuneProcess));
+runProgram(kafkaToolAt(process.argv[1] ?? '') ?? createProgram(runBroker, tuneProcess));

@@ -8,6 +8,7 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
@@ -44,7 +45,7 @@ import { StoreError } from '../server/create-replicas.ts';
 import { BrokerDirectories } from '../server/node/broker-directories.ts';
 import { checkKeys } from '../server/node/check-keys.ts';
 import { openNodeMachine } from '../server/node/node-machine.ts';
-import { absoluteSource, type ReadConfig, readConfig } from '../server/node/read-config.ts';
+import { absoluteSource, isContainer, type ReadConfig, readConfig } from '../server/node/read-config.ts';
 import { THREAD_PROGRAMS } from '../server/node/worker-thread.ts';
 import { formatEndpoint } from '../std/format-endpoint.ts';
 import { messageOf } from '../std/message-of.ts';
@@ -57,6 +58,9 @@ import { propertyThatFailed } from './listen-advice.ts';
 /** Two for the WAL, the rest for everything else. */
 const THREADS_MIN = 4;
 const STOP_TIMEOUT_MS = 30_000;
+const READY_POLL_MS = 50;
+/** Testcontainers and start scripts wait for one of these in a container's log. */
+const KAFKA_READY_LINES = 'As Kafka would say: Transitioning from RECOVERY to RUNNING. Kafka Server started';
 const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT'] as const;
 
 class RefusedStartError extends Error {
@@ -261,6 +265,9 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
     { listener: formatEndpoint({ host, port: port || broker.kafkaPort }), tookMs: Math.round(performance.now()) },
     'Serving clients',
   );
+  if (!isContainer(path)) return;
+  while (broker.reasonNotReady() !== undefined) await sleep(READY_POLL_MS, undefined, { ref: false });
+  log.info(`Ready. ${KAFKA_READY_LINES}`);
 }
 
 /** Returns undefined without audit.log.file. Audit lines then go to the broker's log. */

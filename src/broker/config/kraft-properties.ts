@@ -105,7 +105,7 @@ class KraftProperties {
   #rejectOtherModes(): void {
     if (this.#text('zookeeper.connect') && !this.#values.has(VOTERS)) {
       throw new BrokerConfigError(
-        `Property zookeeper.connect is set, but Flotilla does not use ZooKeeper. Remove both, and configure KRaft's combined mode. Allowed: ${COMBINED_MODE}`,
+        `Property zookeeper.connect is set, but Flotilla does not use ZooKeeper. Remove the property and ZooKeeper, and configure KRaft's combined mode. Allowed: ${COMBINED_MODE}`,
       );
     }
     const roles = this.#text('process.roles');

@@ -1,24 +1,20 @@
 /**
  * `flotilla users`: SCRAM users. Passwords come from a prompt or a file, because arguments are visible in the process
- * list. They are salted before they leave this machine.
+ * list.
  */
 
 import type { Command } from 'commander';
 import { findUsers, type User } from '../../client/admin/find-users.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
-import { expectNone, RequestError } from '../../client/request-error.ts';
+import { RequestError } from '../../client/request-error.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { alterUserScramCredentialsApi } from '../../kafka-protocol/messages/alter-user-scram-credentials.ts';
-import { PRINTABLE_RANDOM_BYTES, printableRandom } from '../../kafka-protocol/sasl/printable-random.ts';
-import { SCRAM_MECHANISMS, type ScramMechanism, saltPassword } from '../../kafka-protocol/sasl/scram-keys.ts';
+import { SCRAM_MECHANISMS, type ScramMechanism } from '../../kafka-protocol/sasl/scram-keys.ts';
 import { readTextFile } from '../../node/disk/read-text-file.ts';
-import { nodeRandom } from '../../node/node-random.ts';
 import { confirmDeletion, type DeletionOptions, YES_OPTION } from '../confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../connection-options.ts';
 import { oneMechanism, wholeNumber } from '../option-values.ts';
 import { askSecret, type Column, print, show } from '../terminal.ts';
-
-const ITERATIONS_DEFAULT = 4_096;
+import { alterUsers, credentialOf, ITERATIONS_DEFAULT } from './scram-credentials.ts';
 
 const COLUMNS: readonly Column<User>[] = [
   { title: 'USER', text: ({ user }) => user },
@@ -71,7 +67,7 @@ export function addUserCommands(program: Command): void {
         const stranger = names.find((name) => !known.some(({ user }) => user === name));
         if (stranger !== undefined) throw new RequestError(`User ${stranger}`, ErrorCode.RESOURCE_NOT_FOUND);
         for (const [mechanism, credentials] of Map.groupBy(known, ({ mechanism }) => codeOf(mechanism))) {
-          await alter(client, {
+          await alterUsers(client, {
             deletions: credentials.map(({ user }) => ({ name: user, mechanism })),
             upsertions: [],
           });
@@ -105,21 +101,8 @@ async function setPassword(
 ): Promise<void> {
   const { mechanisms, iterations, passwordFile } = options;
   const password = passwordFile === undefined ? await askPassword(name) : readPassword(passwordFile);
-  const upsertions = mechanisms.map((mechanism) => {
-    const salt = Buffer.from(printableRandom(nodeRandom.bytes(PRINTABLE_RANDOM_BYTES)));
-    const saltedPassword = saltPassword(mechanism, password, { salt, iterations });
-    return { name, mechanism: mechanism.code, iterations, salt, saltedPassword };
-  });
-  for (const upsertion of upsertions) await alter(client, { deletions: [], upsertions: [upsertion] });
-}
-
-/** A request may name each user only once, so each mechanism needs its own. */
-async function alter(
-  client: KafkaClient,
-  body: Parameters<typeof client.askController<typeof alterUserScramCredentialsApi>>[0]['body'],
-): Promise<void> {
-  const { results } = await client.askController({ api: alterUserScramCredentialsApi, body });
-  for (const { user, errorCode, errorMessage } of results) expectNone(`User ${user}`, errorCode, errorMessage);
+  const upsertions = mechanisms.map((mechanism) => credentialOf(name, mechanism, password, iterations));
+  for (const upsertion of upsertions) await alterUsers(client, { deletions: [], upsertions: [upsertion] });
 }
 
 async function askPassword(name: string): Promise<string> {

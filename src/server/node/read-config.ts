@@ -43,7 +43,7 @@ export function propertiesFileOf(source: string): string | undefined {
   return existsSync(CONTAINER_FILE) ? CONTAINER_FILE : undefined;
 }
 
-function isContainer(source: string): boolean {
+export function isContainer(source: string): boolean {
   return source === CONTAINER && statSync(source, { throwIfNoEntry: false })?.isFile() !== true;
 }
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { parseBootstrapUsers } from '../../security/sasl/bootstrap-users.ts';
 import { parsePlainUsers } from '../../security/sasl/plain-users.ts';
 import { BROKER_PROPERTIES } from '../broker-properties.ts';
 import { listenerProperty } from '../listener-properties.ts';
@@ -27,6 +28,9 @@ const WITH_HOST = {
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'SSL_HOST:PLAINTEXT,CONTROLLER:PLAINTEXT',
 };
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+
+const bitnami = (variables: Record<string, string>) =>
+  Object.fromEntries(Object.entries(variables).map(([name, value]) => [name.replace('KAFKA_', 'KAFKA_CFG_'), value]));
 
 const ANONYMOUS = `/var/lib/docker/volumes/${'0f'.repeat(32)}/_data /var/lib/flotilla`;
 
@@ -66,6 +70,32 @@ const usersOf = ({ config }: ReturnType<typeof start>) =>
   Object.fromEntries(
     parsePlainUsers(listenerProperty(config, 'sasl.jaas.config', { listener: 'CLIENT', mechanism: 'PLAIN' })!.reveal()),
   );
+
+describe("Bitnami's variables", () => {
+  test("give the same broker as Apache's", () => {
+    expect(start(bitnami(NODE))).toEqual(start(NODE));
+  });
+
+  test('are named as they were written, if they have no effect', () => {
+    const { warnings } = start(bitnami({ ...NODE, KAFKA_CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR: '1' }));
+    expect(warnings).toContain('These settings have no effect: KAFKA_CFG_CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR');
+  });
+
+  test('name the users of every mechanism', () => {
+    const users = { KAFKA_CLIENT_USERS: 'a.b@c, d', KAFKA_CLIENT_PASSWORDS: 'x"y];z' };
+    const started = start({ ...bitnami(secured('SASL_PLAINTEXT')), ...users });
+    expect(usersOf(started)).toEqual({ 'a.b@c': 'x"y]', d: 'z' });
+    const first = parseBootstrapUsers(started.config['sasl.bootstrap.credentials']!.reveal());
+    expect(first.map(({ mechanism, password }) => `${mechanism.name} ${password}`)).toEqual(
+      ['256 x"y]', '256 z', '512 x"y]', '512 z'].map((each) => `SCRAM-SHA-${each}`),
+    );
+  });
+
+  test('demand client certificates by default, as that image does', () => {
+    const stores = { KAFKA_SSL_KEYSTORE_LOCATION: '/keys.jks', KAFKA_SSL_TRUSTSTORE_LOCATION: '/trust.jks' };
+    expect(start(bitnami({ ...secured('SSL'), ...stores })).config['ssl.client.auth']).toBe('required');
+  });
+});
 
 describe('variables', () => {
   test('every property has a variable', () => {
@@ -279,8 +309,11 @@ describe('security', () => {
     [{ ...SASL, KAFKA_OPTS: '-Djava.security.auth.login.config=/gone' }, 'KAFKA_OPTS names /gone'],
     [{ ...NODE, KAFKA_AUTHORIZER_CLASS_NAME: 'Own' }, 'Custom authorizers are not supported'],
     [{ KAFKA_AUTORIZER_CLASS_NAME: 'x' }, 'could leave the broker unprotected'],
-    [{ KAFKA_CFG_SASL_ENABLED_MECHANISMS: 'PLAIN' }, "Bitnami's image"],
-    [{ KAFKA_CFG_NODE_ID: '1' }, "Bitnami's image"],
+    [{ ...bitnami(NODE), KAFKA_NODE_ID: '2' }, 'KAFKA_CFG_NODE_ID and KAFKA_NODE_ID give different values'],
+    [bitnami(SASL), 'there is no default user'],
+    [{ ...bitnami(SASL), KAFKA_CLIENT_USERS: 'a', KAFKA_CLIENT_PASSWORDS_FILE: '/a' }, 'one password for each user'],
+    [{ ...bitnami(secured('SSL')), KAFKA_TLS_CLIENT_AUTH: 'none' }, 'KAFKA_TLS_CLIENT_AUTH is not supported'],
+    [{ ...bitnami(secured('SSL')), KAFKA_CERTIFICATE_PASSWORD: 'a' }, 'KAFKA_CFG_SSL_KEYSTORE_LOCATION'],
     [{ ...NODE, KAFKA_CFG_AUTHORIZER_CLASS_NAME: 'x' }, "Bitnami's image"],
     [{ ...NODE, KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP: 'CLIENT:SSL' }, "Bitnami's image"],
     [{ ...NODE, ...WITH_HOST, KAFKA_LISTENER_NAME_SSL_HOST_SSL_CLIENT_AUTH: 'required' }, 'SSL__HOST_SSL_CLIENT_AUTH'],

@@ -1,4 +1,4 @@
-/** Builds a broker's properties as Apache's and Confluent's images do, from variables and mounted files. */
+/** Builds a broker's properties as Kafka's images do, from variables and mounted files. */
 import { formatEndpoint } from '../../../std/format-endpoint.ts';
 import { BROKER_PROPERTIES } from '../broker-properties.ts';
 import { BrokerConfigError, definitionOf, readProperty } from '../broker-property.ts';
@@ -8,15 +8,23 @@ import { formatListeners, type NamedEndpoint, parseListeners, parseProtocolMap }
 import { withoutAliases } from '../provider-aliases.ts';
 import { readLines, rejectUnserved, textOf } from '../set-values.ts';
 import { asksForProtection } from '../unserved-properties.ts';
+import {
+  applyBitnamiTls,
+  applyBitnamiUsers,
+  BITNAMI_LISTENERS,
+  BITNAMI_PREFIX,
+  rejectBitnamiLeftovers,
+  withoutBitnamiPrefix,
+} from './bitnami.ts';
 import { type ContainerFacts, readNamedFile } from './container-facts.ts';
 import { dataVolume, developmentDirectory, rejectDevelopmentData, rejectUnusedVolume } from './data-volume.ts';
 import { applyJaasFile, namesJaasFile, rejectTlsOptions } from './java-options.ts';
 import { applyMountedSecrets } from './mounted-secrets.ts';
-import { describeUnused, mayMatter, rejectBitnami, rejectMisspelledListeners } from './unused-settings.ts';
+import { describeUnused, mayMatter, rejectMisspelledListeners } from './unused-settings.ts';
 import { propertiesOfVariables, variableOf } from './variables.ts';
 
-/** Apache's image reads this file, and lets variables override it. */
-const MOUNTED_FILE = '/mnt/shared/config/server.properties';
+/** Apache's or Bitnami's image reads such a file, and lets variables override it. */
+const MOUNTED_FILES = ['/mnt/shared/config/server.properties', '/bitnami/kafka/config/server.properties'];
 const KAFKA_MODES = [
   'process.roles',
   'controller.listener.names',
@@ -26,12 +34,9 @@ const KAFKA_MODES = [
 
 /** Throws {@link BrokerConfigError}. The result has only properties that the broker knows. */
 export function containerProperties(facts: ContainerFacts): { values: Map<string, string>; warnings: string[] } {
-  const mounted = facts.exists(MOUNTED_FILE) ? readNamedFile(facts, 'The container', MOUNTED_FILE) : '';
-  const variables = propertiesOfVariables(facts.environment);
-  const given = withoutAliases(new Map([...readLines(mounted).values, ...variables]));
-  const isKafka = KAFKA_MODES.some((name) => given.has(name)) && !given.has('raft.listener');
+  const { given, written, variables, isBitnami } = readSettings(facts);
+  const isKafka = isForKafka(given);
   const isForDevelopment = !isKafka && !given.has('controller.quorum.voters');
-  rejectBitnami(variables, isKafka);
   if (!isKafka) rejectPolicies(given);
 
   completeListeners(given, facts, isForDevelopment ? 'localhost' : facts.hostname);
@@ -39,7 +44,7 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
   const ports = listeners.map(({ port }) => port);
   const listenerNames = listeners.map(({ name }) => name);
   rejectMisspelledListeners(variables, listenerNames);
-  const unusedSecrets = applySecrets(given, listenerNames, facts);
+  const unusedSecrets = applySecrets(given, listenerNames, facts, isBitnami);
   chooseDirectory(given, facts, isForDevelopment);
   const { values, warnings } = isKafka
     ? translateKraft(given, (name, value) => textOf(name, value, facts))
@@ -50,7 +55,7 @@ export function containerProperties(facts: ContainerFacts): { values: Map<string
   rejectUnserved(values);
   const unknown = [...values.keys()].filter((name) => definitionOf(name) === undefined);
   for (const name of unknown) values.delete(name);
-  const ignored = [...unknown.sort().map((name) => describeUnused(name, variables, listenerNames)), ...unusedSecrets];
+  const ignored = [...unknown.sort().map((name) => describeUnused(name, written, listenerNames)), ...unusedSecrets];
   if (facts.environment.CLUSTER_ID) ignored.unshift('CLUSTER_ID (the cluster generates its own id)');
   if (ignored.length > 0) warnings.push(`These settings have no effect: ${ignored.join(', ')}`);
   return { values, warnings };
@@ -67,6 +72,32 @@ export function variablesBesideFile({ environment }: ContainerFacts, path: strin
   throw new BrokerConfigError(
     `${sentence}. That would leave the broker unprotected. Allowed: only the file, or only variables`,
   );
+}
+
+interface Settings {
+  readonly given: Map<string, string>;
+  /** Those of `given` that come from variables. */
+  readonly variables: ReadonlyMap<string, string>;
+  /** The same, with any prefix of Bitnami's. */
+  readonly written: ReadonlyMap<string, string>;
+  readonly isBitnami: boolean;
+}
+
+function readSettings(facts: ContainerFacts): Settings {
+  const path = MOUNTED_FILES.find((each) => facts.exists(each));
+  const mounted = readLines(path === undefined ? '' : readNamedFile(facts, 'The container', path)).values;
+  const written = propertiesOfVariables(facts.environment);
+  const isApache = isForKafka(new Map([...(path === MOUNTED_FILES[0] ? mounted : []), ...written]));
+  const isBitnami = !isApache && [...written.keys()].some((name) => name.startsWith(BITNAMI_PREFIX));
+  if (isApache) rejectBitnamiLeftovers(written);
+  const variables = isBitnami ? withoutBitnamiPrefix(written) : written;
+  const given = withoutAliases(new Map([...mounted, ...variables]));
+  if (isBitnami && isForKafka(given) && !given.has('listeners')) given.set('listeners', BITNAMI_LISTENERS);
+  return { given, variables, written, isBitnami };
+}
+
+function isForKafka(values: ReadonlyMap<string, string>): boolean {
+  return KAFKA_MODES.some((name) => values.has(name)) && !values.has('raft.listener');
 }
 
 /** The images bind what is advertised, and Kafka advertises the machine's name for a listener without a host. */
@@ -101,7 +132,12 @@ function chooseDirectory(values: Map<string, string>, facts: ContainerFacts, isF
 }
 
 /** Returns the settings that it could not use. */
-function applySecrets(values: Map<string, string>, names: readonly string[], facts: ContainerFacts): string[] {
+function applySecrets(
+  values: Map<string, string>,
+  names: readonly string[],
+  facts: ContainerFacts,
+  isBitnami: boolean,
+): string[] {
   const map = parsed(values, 'listener.security.protocol.map', facts, parseProtocolMap);
   const protocolOf = (name: string): string => map?.get(name) ?? name;
   const hasOwnTls = [...values].some(
@@ -111,7 +147,10 @@ function applySecrets(values: Map<string, string>, names: readonly string[], fac
   const usesTls = hasOwnTls || names.some((name) => protocolOf(name).endsWith('SSL'));
   if (usesTls) rejectTlsOptions(facts);
   const withSasl = names.filter((name) => protocolOf(name).startsWith('SASL_'));
-  return [...applyMountedSecrets(values, facts, usesTls), ...applyJaasFile(values, withSasl, facts)];
+  const unused = [...applyMountedSecrets(values, facts, usesTls), ...applyJaasFile(values, withSasl, facts)];
+  if (isBitnami && usesTls) applyBitnamiTls(values);
+  if (isBitnami) applyBitnamiUsers(values, withSasl);
+  return unused;
 }
 
 /** Makes the broker the only voter, on a port that nothing outside the container can reach. Returns a warning. */
