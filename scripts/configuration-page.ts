@@ -79,7 +79,7 @@ the second column.
 AlterConfigs, which kafkajs's \`alterConfigs\` uses, resets those of Kafka's configs that the request does not name. Flotilla's own
 configs and those of dead letters stay, on topics, groups and the cluster. Reset them with \`flotilla configs reset\`.
 
-Flotilla accepts every topic config of Kafka 4.3, with every value that Kafka accepts. Setting any other name fails with
+Flotilla accepts every topic config of Kafka 4.4, with every value that Kafka accepts. Setting any other name fails with
 INVALID_CONFIG, but deleting it is allowed. A value that has no effect in Flotilla is still stored, and the broker log
 and \`flotilla configs describe\` point it out.
 

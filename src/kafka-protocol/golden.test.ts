@@ -69,7 +69,9 @@ const goldens = readLines<GoldenMessage>('messages.jsonl')
 function fromJson(fields: Fields, json: Json, complete: boolean): Record<string, unknown> {
   const values: Record<string, unknown> = {};
   for (const [name, field] of Object.entries(fields)) {
-    if (name in json) values[name] = convert(field.type, json[name], complete);
+    // Kafka 4.4 has renamed this field of TxnOffsetCommit.
+    const key = name === 'generationId' && !(name in json) ? 'generationIdOrMemberEpoch' : name;
+    if (key in json) values[name] = convert(field.type, json[key], complete);
     else if (complete) values[name] = field.defaultValue;
   }
   return values;

@@ -1,12 +1,13 @@
 /** Names, creates and enables a group's dead-letter topic. */
 import { alterConfigs, type Config, type ConfigChange, describeConfigs, latestConfigs } from '../client/configs.ts';
-import { readFeatureLevel } from '../client/feature-level.ts';
+import { readFeatureLevel, SOFTWARE } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { requireOffsets } from '../client/list-offsets.ts';
 import { unlessRejected } from '../client/request-error.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { createTopic } from '../client/topics.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { flotillaCommand } from '../std/command-text.ts';
 import { LEVEL } from '../std/feature-level.ts';
 import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
@@ -30,6 +31,13 @@ export interface DeadLetterTopic {
   readonly isNewToGroup: boolean;
   /** The user has named it. Otherwise an existing topic of that name may serve another purpose. */
   readonly isChosen: boolean;
+}
+
+/** An upgraded Kafka accepts the configs before this feature is raised, and writes no letters. */
+export async function expectDeadLetters(client: KafkaClient): Promise<void> {
+  const { finalizedFeatures } = await client.ask({ api: apiVersionsApi, body: SOFTWARE });
+  if (finalizedFeatures.some(({ name, maxVersionLevel }) => name === 'share.version' && maxVersionLevel >= 2)) return;
+  throw new SetupError('Kafka writes them from 4.4 on, with the feature share.version=2');
 }
 
 /** Undefined if the worker may not see it. */

@@ -8,7 +8,14 @@ import { alterConfigs, type Config, type ConfigChange, describeConfigs, latestCo
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { shareGroupDescribeApi } from '../kafka-protocol/messages/share-group-describe.ts';
 import { flotillaCommand } from '../std/command-text.ts';
-import { clusterPrefix, DEFAULT_PREFIX, defaultName, PREFIX, prepareDeadLetterTopic } from './dead-letter-setup.ts';
+import {
+  clusterPrefix,
+  DEFAULT_PREFIX,
+  defaultName,
+  expectDeadLetters,
+  PREFIX,
+  prepareDeadLetterTopic,
+} from './dead-letter-setup.ts';
 import { find, missingDefaults } from './own-configs.ts';
 import { expectAllowed, needs, SetupError } from './permissions.ts';
 import type { WorkerOptions } from './queue.d.cts';
@@ -47,6 +54,8 @@ export class QueueSetup {
     const known = await this.#describeGroup();
     const configs = await this.#confirmed(known);
     this.#changed = changesFor(this.#options, configs);
+    const isKafka = find(configs, RETRY_CONFIGS.backoffMs) === undefined;
+    if (isKafka && deadLetterTopic !== false) await expectDeadLetters(this.#client).catch(explainNoDeadLetters);
     if (deadLetterTopic) await this.#prepareChosenTopic(deadLetterTopic, configs);
     const retries = retryDefaults(this.#options, configs).filter(({ name }) => !find(this.#changed, name));
     const hasRetries = await this.#alterWith([...missingDefaults(configs, GROUP_DEFAULTS), ...this.#changed], retries);

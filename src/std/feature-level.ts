@@ -32,6 +32,8 @@ export const LEVEL = {
   manualTicks: 18,
   /** A topic can be the mirror of another cluster's, with its offsets. */
   mirrors: 18,
+  /** The topic and group configs that came with Kafka 4.4. */
+  kafka44Configs: 18,
 } as const;
 
 export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));

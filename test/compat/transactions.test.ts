@@ -9,12 +9,18 @@ import {
   stringSerializers,
 } from '@platformatic/kafka';
 import kafkajs, { type Admin, type Consumer, type Producer } from 'kafkajs';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
 import { KafkaClient } from '../../src/client/kafka-client.ts';
+import { topicIdOf } from '../../src/client/topics.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { describeProducersApi } from '../../src/kafka-protocol/messages/describe-producers.ts';
 import { describeTransactionsApi } from '../../src/kafka-protocol/messages/describe-transactions.ts';
+import { endTxnApi } from '../../src/kafka-protocol/messages/end-txn.ts';
+import { findCoordinatorApi } from '../../src/kafka-protocol/messages/find-coordinator.ts';
+import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-producer-id.ts';
 import { listTransactionsApi } from '../../src/kafka-protocol/messages/list-transactions.ts';
+import { txnOffsetCommitApi } from '../../src/kafka-protocol/messages/txn-offset-commit.ts';
 import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { InspectedCluster } from '../support/inspected-cluster.ts';
@@ -150,6 +156,43 @@ describe('kafkajs', () => {
     expect(committed?.partitions.map(({ offset }) => offset)).toEqual(['20', '20']);
     expect(batches).toBeGreaterThan(2);
   });
+});
+
+test('TxnOffsetCommit 6 names topics by id', async () => {
+  const topic = await newTopic(1);
+  const client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrap.join()), timeout: 30 });
+  onTestFinished(() => client.close());
+  const [transactionalId, groupId] = ['by-id', 'by-id'];
+  const { nodeId } = await vi.waitFor(async () => {
+    const found = await client.ask({
+      api: findCoordinatorApi,
+      body: { key: transactionalId, keyType: 1 },
+      maxVersion: 3,
+    });
+    expect(found.errorCode).toBe(ErrorCode.NONE);
+    return found;
+  }, 30_000);
+  const { producerId, producerEpoch } = await client.askBroker(nodeId, {
+    api: initProducerIdApi,
+    body: { transactionalId, transactionTimeoutMs: 60_000 },
+    codeOf: ({ errorCode }) => errorCode,
+  });
+  const sender = { transactionalId, producerId, producerEpoch };
+  const partitions = [{ partitionIndex: 0, committedOffset: 7, committedMetadata: null }];
+  const ids = [await topicIdOf(client, topic), 'AAAAAAAAAAAAAAAAAAAAAg'];
+  const { topics } = await client.askCoordinator(groupId, {
+    api: txnOffsetCommitApi,
+    body: { ...sender, groupId, topics: ids.map((topicId) => ({ topicId, partitions })) },
+    codeOf: (response) => response.topics[0]!.partitions[0]!.errorCode,
+  });
+  expect(topics).toMatchObject([
+    { topicId: ids[0], partitions: [{ errorCode: ErrorCode.NONE }] },
+    { topicId: ids[1], partitions: [{ errorCode: ErrorCode.UNKNOWN_TOPIC_ID }] },
+  ]);
+  await client.askBroker(nodeId, { api: endTxnApi, body: { ...sender, committed: true } });
+  await expect
+    .poll(() => admin.fetchOffsets({ groupId }), { timeout: 30_000 })
+    .toMatchObject([{ topic, partitions: [{ offset: '7' }] }]);
 });
 
 describe('tools', () => {

@@ -91,7 +91,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     programs: {},
     clients: {
       'client-java-3.9': `${JAVA_PROGRAM} client-java-3.9 clients 3.9 JavaClient`,
-      'client-java-4.3': `${JAVA_PROGRAM} client-java-4.3 clients 4.3 JavaClient`,
+      'client-java-4.4': `${JAVA_PROGRAM} client-java-4.4 clients 4.4 JavaClient`,
       ...eachLibrary('client', 'clients/install.sh', ['librdkafka', 'franz-go', 'sarama']),
     },
   },
@@ -124,7 +124,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['fetch.verify.ts'],
     programs: {},
     clients: {
-      'rack-java': `${JAVA_PROGRAM} rack-java clients 4.3 RackConsumer`,
+      'rack-java': `${JAVA_PROGRAM} rack-java clients 4.4 RackConsumer`,
       ...eachLibrary('rack', 'clients/install-rack-consumers.sh', ['platformatic', 'librdkafka', 'franz-go']),
     },
   },
@@ -246,11 +246,11 @@ export const CHECKS: Readonly<Record<string, Check>> = {
       logrotate: 'apt-get install -y --no-install-recommends logrotate',
     },
   },
-  compose: {
-    minutes: 1,
-    needs: ['micromamba', 'ip', 'unshare', 'setpriv'],
-    note: 'needs root',
-    tests: ['compose/compose.verify.ts'],
+  image: {
+    minutes: 8,
+    needs: ['docker', 'micromamba'],
+    note: 'needs a container engine',
+    tests: ['image.verify.ts'],
     programs: { 'docker-compose': fromConda('docker-compose') },
   },
   proxies: {

@@ -6,7 +6,7 @@ import { installedLibraries } from './install-programs.ts';
 import { KillableCluster, PATIENTLY } from './killable-cluster.ts';
 import { repeatDuring } from './repeat-during.ts';
 
-const LIBRARIES = installedLibraries('client', ['librdkafka', 'java-3.9', 'java-4.3', 'franz-go', 'sarama']);
+const LIBRARIES = installedLibraries('client', ['librdkafka', 'java-3.9', 'java-4.4', 'franz-go', 'sarama']);
 const cluster = new KillableCluster({}, { brokerLinks: true });
 const PLACES = ['a 0', 'a 1', 'b 0'];
 const FENCED = /: error .*(fence|epoch)/i;

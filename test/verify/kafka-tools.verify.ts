@@ -1,4 +1,4 @@
-/** Runs the commands of Kafka 4.3's tools. Those that cannot work fail as docs/clients.md says. */
+/** Runs the commands of Kafka 4.4's tools. Those that cannot work fail as docs/clients.md says. */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -382,7 +382,7 @@ describe('the cluster', () => {
 
   test('kafka-features', async () => {
     const release =
-      /metadata.version +SupportedMinVersion: 4.3-IV0 +SupportedMaxVersion: 4.3-IV0 +FinalizedVersionLevel: 4.3-IV0/;
+      /metadata.version +SupportedMinVersion: 4.4-IV2 +SupportedMaxVersion: 4.4-IV2 +FinalizedVersionLevel: 4.4-IV2/;
     await ok(
       'features @ describe',
       release,
@@ -390,12 +390,12 @@ describe('the cluster', () => {
       /transaction.version .*FinalizedVersionLevel: 2 /,
     );
     await ok('features @ describe --node-id 2', release);
-    await ok('features @ upgrade --metadata 4.3', 'metadata.version was upgraded to 30');
+    await ok('features @ upgrade --metadata 4.4', 'metadata.version was upgraded to 33');
     await ok('features @ upgrade --feature group.version=1 --dry-run', 'group.version can be upgraded to 1');
     await ok('features @ disable --feature streams.version', 'streams.version was disabled');
     await ok('features @ version-mapping', 'metadata.version=30');
     await ok('features @ feature-dependencies --feature group.version=1', 'group.version=1');
-    await refused('features @ upgrade --release-version 4.3', 'Flotilla does not have this feature');
+    await refused('features @ upgrade --release-version 4.4', 'Flotilla does not have this feature');
     await refused('features @ downgrade --metadata 4.2', 'It is read-only');
     await refused('features @ disable --feature transaction.version', 'downgrades are not supported');
   });

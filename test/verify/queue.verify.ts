@@ -20,6 +20,7 @@ import { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
 import { compileShim } from '../chaos/faults/compile.ts';
 import { JobQueue, QUEUE } from '../chaos/workload/job-queue.ts';
 import { build, ROOT } from '../support/build.ts';
+import { runFlotilla } from '../support/run-flotilla.ts';
 import { until } from '../support/until.ts';
 import { startKafka } from './start-kafka.ts';
 
@@ -204,12 +205,8 @@ test('on Kafka, jobs are accepted, retried, rejected and renewed, and aborted on
   await producer.disconnect();
 
   const required = { brokers: [address], topic: 'jobs', group: 'workers' };
-  await expect(startWorker(required, () => {})).rejects.toThrow('set deadLetterTopic: false');
-  const options = { ...required, concurrency: 10, attempts: 3, deadLetterTopic: false as const };
+  const options = { ...required, concurrency: 10, attempts: 3 };
   await expect(startWorker({ ...options, backoffMs: 1 }, () => {})).rejects.toThrow('option backoffMs');
-  await expect(startWorker({ ...options, deadLetterTopic: 'dlq.jobs' }, () => {})).rejects.toThrow(
-    'option deadLetterTopic',
-  );
   await expect(startWorker({ ...options, orderByKey: true }, () => {})).rejects.toThrow('option orderByKey');
   const queue = await openQueue({ brokers: [address], topic: 'added' });
   onTestFinished(queue.close);
@@ -234,4 +231,22 @@ test('on Kafka, jobs are accepted, retried, rejected and renewed, and aborted on
   );
   expect(problems).toEqual([]);
   expect(tried.sort()).toEqual(expected.sort());
+
+  const letters = async () => {
+    const { output } = await runFlotilla({ bootstrap: [address] }, 'consume', 'dlq.workers', '--json');
+    const records = output
+      .split('\n')
+      .filter(Boolean)
+      .map((line) => JSON.parse(line));
+    return records.map(({ value, headers }) => `${value} ${JSON.stringify(headers)}`).sort();
+  };
+  await expect
+    .poll(letters, { timeout: 60_000, interval: 1000 })
+    .toEqual([
+      expect.stringMatching(/^bad .*__dlq.errors.group\W+(value\W+)?workers.*delivery.count\W+(value\W+)?3/),
+      expect.stringMatching(/^invalid .*Offset rejected by client/),
+    ]);
+  const downgrade = `org.apache.kafka.tools.FeatureCommand --bootstrap-server ${address} downgrade --feature share.version=1`;
+  execFileSync('kafka-class', downgrade.split(' '));
+  await expect(startWorker(required, () => {})).rejects.toThrow(/share.version=2.*set deadLetterTopic: false/);
 });

@@ -484,8 +484,8 @@ export const BROKER_PROPERTIES = {
 
   // For tools
   'inter.broker.protocol.version': oneOf({
-    words: ['3.9-IV0', '4.3-IV0'],
-    default: '4.3-IV0',
+    words: ['3.9-IV0', '4.3-IV0', '4.4-IV2'],
+    default: '4.4-IV2',
     documentation:
       'Kafka version whose client protocol is served. Reported for tools only: brokers use their own protocol with each other.',
   }),

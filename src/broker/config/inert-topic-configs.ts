@@ -1,9 +1,12 @@
 /** Kafka topic configs that have no effect here. Applications send them, so they are validated and stored. */
 
+import { LEVEL } from '../../std/feature-level.ts';
 import { boolean, type ConfigDefinition, int, long, text } from './config-definition.ts';
 
 const ALWAYS_FLUSHED = 'Every record is flushed on a quorum before it is acknowledged';
 const REMOVED = 'Kafka 4 removed it; it is accepted so that older topics can be copied';
+const UPLOADED_AT_ONCE = 'A segment is uploaded as soon as it is closed';
+const DECOMPRESSED_BYTES_MAX = 2 ** 31 - 9;
 
 export const INERT_TOPIC_CONFIGS = {
   'file.delete.delay.ms': inert('A file is deleted as soon as it is no longer read', (documentation) =>
@@ -14,10 +17,21 @@ export const INERT_TOPIC_CONFIGS = {
   'internal.segment.bytes': inert('Use segment.bytes, which accepts equally small values', (documentation) =>
     int({ documentation }),
   ),
+  'max.decompressed.message.bytes': sinceKafka44(
+    inert('Records are limited only by max.message.bytes, as they are stored', (documentation) =>
+      int({ default: DECOMPRESSED_BYTES_MAX, min: 1, max: DECOMPRESSED_BYTES_MAX, documentation }),
+    ),
+  ),
   'message.downconversion.enable': inert(REMOVED, anyText),
   'message.format.version': inert(REMOVED, anyText),
   'message.timestamp.difference.max.ms': inert(REMOVED, (documentation) => long({ min: 0, documentation })),
   preallocate: onlyFalse('Segment files are never preallocated'),
+  'remote.copy.lag.bytes': sinceKafka44(
+    inert(UPLOADED_AT_ONCE, (documentation) => long({ default: -1, min: -1, documentation })),
+  ),
+  'remote.copy.lag.ms': sinceKafka44(
+    inert(UPLOADED_AT_ONCE, (documentation) => long({ default: 0, min: -1, documentation })),
+  ),
   'segment.index.bytes': inert('Indexes grow as needed and never cause a segment to roll', (documentation) =>
     int({ default: 10_485_760, min: 4, documentation }),
   ),
@@ -39,6 +53,10 @@ function inert(why: string, define: (documentation: string) => ConfigDefinition<
   };
 }
 
+export function sinceKafka44<Definition extends ConfigDefinition<unknown>>(definition: Definition): Definition {
+  return { ...definition, levelOf: () => LEVEL.kafka44Configs };
+}
+
 function onlyFalse(why: string): Inert {
   return {
     ...inert(why, (documentation) => boolean({ default: false, documentation })),
@@ -46,6 +64,6 @@ function onlyFalse(why: string): Inert {
   };
 }
 
-function anyText(documentation: string): ConfigDefinition<unknown> {
+export function anyText(documentation: string): ConfigDefinition<unknown> {
   return text({ allowed: 'text', documentation, parse: (value) => value });
 }

@@ -12,7 +12,7 @@ const NONE = new Map<string, never>();
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries));
 
 const [INT, LONG] = [`${2 ** 31 - 1}`, `${2n ** 63n - 1n}`];
-/** Every key of `LogConfig.configKeys()` in Kafka 4.3.1, with its valid values or the bounds of its range. */
+/** Every key of `LogConfig.configKeys()` in Kafka 4.4.0, with its valid values or the bounds of its range. */
 const KAFKA_VALUES = `
   cleanup.policy delete compact compact,delete delete,delete ""
   compression.gzip.level -1 1 9
@@ -20,6 +20,7 @@ const KAFKA_VALUES = `
   compression.type uncompressed zstd lz4 snappy gzip producer
   compression.zstd.level -131072 22
   delete.retention.ms 0 ${LONG}
+  errors.deadletterqueue.group.enable true false
   file.delete.delay.ms 0 ${LONG}
   flush.messages 1 ${LONG}
   flush.ms 0 ${LONG}
@@ -30,6 +31,7 @@ const KAFKA_VALUES = `
   local.retention.bytes -2 ${LONG}
   local.retention.ms -2 ${LONG}
   max.compaction.lag.ms 1 ${LONG}
+  max.decompressed.message.bytes 1 2147483639
   max.message.bytes 0 ${INT}
   message.timestamp.after.max.ms 0 ${LONG}
   message.timestamp.before.max.ms 0 ${LONG}
@@ -38,6 +40,8 @@ const KAFKA_VALUES = `
   min.compaction.lag.ms 0 ${LONG}
   min.insync.replicas 1 ${INT}
   preallocate true false
+  remote.copy.lag.bytes -1 ${LONG}
+  remote.copy.lag.ms -1 ${LONG}
   remote.log.copy.disable true false
   remote.log.delete.on.disable true false
   remote.storage.enable true false

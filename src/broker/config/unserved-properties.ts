@@ -31,6 +31,7 @@ const HARMLESS: readonly (readonly [name: string, why: string])[] = [
   ['ssl.endpoint.identification.algorithm', AS_CLIENT],
   ['sasl.client.callback.handler.class', AS_CLIENT],
   ['sasl.login.', AS_CLIENT],
+  ['sasl.oauthbearer.allow.unverified.', 'the issuer and the audience are always verified'],
   ['sasl.oauthbearer.assertion.', AS_CLIENT],
   ['sasl.oauthbearer.client.credentials.', AS_CLIENT],
   ['sasl.oauthbearer.jwt.retriever.class', AS_CLIENT],
@@ -85,7 +86,7 @@ export function unknownProperty(name: string, known: readonly string[], outcome 
 /** The known property that `name` may be a misspelling of. */
 export function intendedProperty(name: string): string | undefined {
   const isKafkas = harmlessBecause(name) !== undefined || whyInert(name) !== undefined;
-  return isKafkas ? undefined : closestName(name, Object.keys(BROKER_PROPERTIES));
+  return isKafkas || name.startsWith('confluent.') ? undefined : closestName(name, Object.keys(BROKER_PROPERTIES));
 }
 
 /** Why an unsupported property must prevent startup; undefined if it can be ignored. */

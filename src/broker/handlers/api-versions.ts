@@ -4,6 +4,8 @@
  *
  * v3+ also lists features (cluster/features.ts), with the cluster's feature level as their epoch. Older Java clients
  * fail on a minimum version of 0, so such features are listed only in v4+.
+ *
+ * v5+ names the broker that the client means. If that is another one, the client bootstraps again (KIP-1242).
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';
@@ -13,7 +15,10 @@ import type { HandlerServices } from './handler-services.ts';
 
 const SOFTWARE_WORD = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
-export function apiVersionsHandler(table: HandlerTable, { cluster }: Pick<HandlerServices, 'cluster'>): AnyHandler {
+export function apiVersionsHandler(
+  table: HandlerTable,
+  { cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>,
+): AnyHandler {
   return defineHandler({
     api: apiVersionsApi,
     access: [],
@@ -21,7 +26,11 @@ export function apiVersionsHandler(table: HandlerTable, { cluster }: Pick<Handle
       const isNamed =
         context.apiVersion < 3 ||
         (SOFTWARE_WORD.test(request.clientSoftwareName) && SOFTWARE_WORD.test(request.clientSoftwareVersion));
-      if (!isNamed) return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] };
+      const { clusterId, nodeId } = request;
+      if (!isNamed || (clusterId === null) !== (nodeId === -1))
+        return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] };
+      if (clusterId !== null && (clusterId !== cluster.image.clusterId || nodeId !== config['node.id']))
+        return { errorCode: ErrorCode.REBOOTSTRAP_REQUIRED, apiKeys: [] };
       return {
         errorCode: ErrorCode.NONE,
         apiKeys: table.served().map(({ key, advertised }) => ({

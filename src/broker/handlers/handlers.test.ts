@@ -16,7 +16,8 @@ beforeEach(() => {
 async function ask(apiKey: number, apiVersion: number, request: object, context?: RequestContext): Promise<any> {
   const handler = basicHandlers(broker).find(apiKey, apiVersion);
   expect(handler, `API ${apiKey} version ${apiVersion}`).toBeDefined();
-  return handler!.handle(request, context ?? broker.context(apiVersion));
+  const unnamed = apiKey === 18 ? { clusterId: null, nodeId: -1 } : {};
+  return handler!.handle({ ...unnamed, ...request }, context ?? broker.context(apiVersion));
 }
 
 describe('ApiVersions', () => {
@@ -28,6 +29,18 @@ describe('ApiVersions', () => {
     ]);
     expect(apiKeys[0]).toEqual({ apiKey: 0, minVersion: 0, maxVersion: 13 });
     expect(basicHandlers(broker).find(0, 2)).toBeUndefined();
+  });
+
+  test.each([
+    [null, -1, ErrorCode.NONE],
+    ['cluster-1', 1, ErrorCode.NONE],
+    ['cluster-1', 2, ErrorCode.REBOOTSTRAP_REQUIRED],
+    ['cluster-2', 1, ErrorCode.REBOOTSTRAP_REQUIRED],
+    ['cluster-1', -1, ErrorCode.INVALID_REQUEST],
+    [null, 1, ErrorCode.INVALID_REQUEST],
+  ])('checks that the client means this broker: %j %j', async (clusterId, nodeId, errorCode) => {
+    const request = { clientSoftwareName: 'a', clientSoftwareVersion: '1', clusterId, nodeId };
+    expect((await ask(18, 5, request)).errorCode).toBe(errorCode);
   });
 
   test.each([
@@ -57,12 +70,12 @@ describe('Features', () => {
 
   test('are reported as supported by this broker and as finalized in the cluster', async () => {
     const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' };
-    const release = { name: 'metadata.version', maxVersionLevel: 30, minVersionLevel: 30 };
+    const release = { name: 'metadata.version', maxVersionLevel: 33, minVersionLevel: 33 };
     const level = { name: 'flotilla.level', maxVersionLevel: FLOOR_LEVEL, minVersionLevel: FLOOR_LEVEL };
     expect(await ask(18, 3, software)).toMatchObject({
       supportedFeatures: [
         { name: 'flotilla.level', minVersion: FLOOR_LEVEL, maxVersion: HIGHEST_FEATURE_LEVEL },
-        { name: 'metadata.version', minVersion: 30, maxVersion: 30 },
+        { name: 'metadata.version', minVersion: 33, maxVersion: 33 },
       ],
       finalizedFeaturesEpoch: FLOOR_LEVEL,
     });

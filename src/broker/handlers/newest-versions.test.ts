@@ -124,7 +124,7 @@ describe('UpdateFeatures 2', () => {
       await update(
         ['flotilla.level', HIGHEST_FEATURE_LEVEL],
         ['group.version', 1],
-        ['metadata.version', 30],
+        ['metadata.version', 33],
         ['streams.version', 0],
       ),
     ).toMatchObject({

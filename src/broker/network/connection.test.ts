@@ -300,7 +300,7 @@ describe('ClientConnection', () => {
     const { correlationId, body } = decodeResponse(apiVersionsApi, 0, it.socket.sent[0]!.subarray(4));
     expect(correlationId).toBe(5);
     expect(body.errorCode).toBe(35);
-    expect(body.apiKeys).toEqual([{ apiKey: 18, minVersion: 0, maxVersion: 4 }]);
+    expect(body.apiKeys).toEqual([{ apiKey: 18, minVersion: 0, maxVersion: 5 }]);
     expect(it.environment.requestMemory.usedBytes).toBe(0);
   });
 

@@ -8,11 +8,13 @@ import { array, bool, int16, int32, int64, string } from '../schema.ts';
 export const apiVersionsApi = defineApi({
   key: 18,
   name: 'ApiVersions',
-  versions: '0-4',
+  versions: '0-5',
   flexible: '3+',
   request: {
     clientSoftwareName: string('3+', { ignorable: true }),
     clientSoftwareVersion: string('3+', { ignorable: true }),
+    clusterId: string('5+', { nullable: '5+', default: null, ignorable: true }),
+    nodeId: int32('5+', { default: -1, ignorable: true }),
   },
   response: {
     errorCode: int16('0+'),

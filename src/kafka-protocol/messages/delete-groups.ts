@@ -4,7 +4,7 @@ import { array, int16, int32, string } from '../schema.ts';
 export const deleteGroupsApi = defineApi({
   key: 42,
   name: 'DeleteGroups',
-  versions: '0-2',
+  versions: '0-3',
   flexible: '2+',
   request: {
     groupsNames: array('0+', 'string'),
@@ -14,6 +14,7 @@ export const deleteGroupsApi = defineApi({
     results: array('0+', {
       groupId: string('0+'),
       errorCode: int16('0+'),
+      errorMessage: string('3+', { nullable: '3+', default: null, ignorable: true }),
     }),
   },
 });

@@ -1,10 +1,10 @@
 import { defineApi, type ResponseOf } from '../api.ts';
-import { array, int16, int32, int64, string } from '../schema.ts';
+import { array, int16, int32, int64, string, uuid } from '../schema.ts';
 
 export const txnOffsetCommitApi = defineApi({
   key: 28,
   name: 'TxnOffsetCommit',
-  versions: '0-5',
+  versions: '0-6',
   flexible: '3+',
   request: {
     transactionalId: string('0+'),
@@ -15,7 +15,8 @@ export const txnOffsetCommitApi = defineApi({
     memberId: string('3+', { default: '' }),
     groupInstanceId: string('3+', { nullable: '3+', default: null }),
     topics: array('0+', {
-      name: string('0+'),
+      name: string('0-5', { ignorable: true }),
+      topicId: uuid('6+', { ignorable: true }),
       partitions: array('0+', {
         partitionIndex: int32('0+'),
         committedOffset: int64('0+'),
@@ -27,7 +28,8 @@ export const txnOffsetCommitApi = defineApi({
   response: {
     throttleTimeMs: int32('0+', { ignorable: true }),
     topics: array('0+', {
-      name: string('0+'),
+      name: string('0-5', { ignorable: true }),
+      topicId: uuid('6+', { ignorable: true }),
       partitions: array('0+', {
         partitionIndex: int32('0+'),
         errorCode: int16('0+'),

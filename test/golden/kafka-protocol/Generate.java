@@ -52,10 +52,10 @@ public class Generate {
 
     /** API, first and last version. */
     private static final Object[][] APIS = {
-        {"ApiVersions", 0, 4}, {"Metadata", 0, 13}, {"Produce", 3, 13}, {"Fetch", 4, 18}, {"ListOffsets", 1, 11},
+        {"ApiVersions", 0, 5}, {"Metadata", 0, 13}, {"Produce", 3, 13}, {"Fetch", 4, 18}, {"ListOffsets", 1, 11},
         {"FindCoordinator", 0, 6}, {"JoinGroup", 0, 9}, {"SyncGroup", 0, 5}, {"Heartbeat", 0, 4}, {"LeaveGroup", 0, 5},
         {"OffsetCommit", 1, 10}, {"OffsetFetch", 1, 10}, {"ListGroups", 0, 5}, {"DescribeGroups", 0, 6},
-        {"DeleteGroups", 0, 2}, {"CreateTopics", 0, 7}, {"DeleteTopics", 0, 6}, {"CreatePartitions", 0, 3},
+        {"DeleteGroups", 0, 3}, {"CreateTopics", 0, 7}, {"DeleteTopics", 0, 6}, {"CreatePartitions", 0, 3},
         {"InitProducerId", 0, 5}, {"DescribeCluster", 0, 2}, {"DescribeConfigs", 0, 4},
         {"IncrementalAlterConfigs", 0, 1}, {"OffsetForLeaderEpoch", 2, 4}, {"OffsetDelete", 0, 0},
         {"DescribeAcls", 1, 3}, {"CreateAcls", 1, 3}, {"DeleteAcls", 1, 3},
@@ -64,7 +64,7 @@ public class Generate {
         {"UpdateFeatures", 0, 2}, {"UnregisterBroker", 0, 0},
         {"SaslHandshake", 0, 1}, {"SaslAuthenticate", 0, 2}, {"DescribeUserScramCredentials", 0, 0},
         {"AlterUserScramCredentials", 0, 0},
-        {"AddPartitionsToTxn", 0, 3}, {"AddOffsetsToTxn", 0, 4}, {"EndTxn", 0, 5}, {"TxnOffsetCommit", 0, 5},
+        {"AddPartitionsToTxn", 0, 3}, {"AddOffsetsToTxn", 0, 4}, {"EndTxn", 0, 5}, {"TxnOffsetCommit", 0, 6},
         {"DescribeProducers", 0, 0}, {"DescribeTransactions", 0, 0}, {"ListTransactions", 0, 2},
         {"ElectLeaders", 0, 2}, {"AlterPartitionReassignments", 0, 1}, {"ListPartitionReassignments", 0, 0},
         {"AlterReplicaLogDirs", 1, 2}, {"ConsumerGroupHeartbeat", 0, 1}, {"ConsumerGroupDescribe", 0, 1},

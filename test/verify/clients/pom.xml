@@ -8,6 +8,6 @@
   </dependencies>
   <profiles>
     <profile><id>3.9</id><properties><kafka>3.9.1</kafka></properties></profile>
-    <profile><id>4.3</id><properties><kafka>4.3.1</kafka></properties></profile>
+    <profile><id>4.4</id><properties><kafka>4.4.0</kafka></properties></profile>
   </profiles>
 </project>

@@ -3,7 +3,7 @@
 set -e
 here=$(cd "$(dirname "$0")" && pwd)
 there=$TOOLS/groups
-[ "$1" != java ] || exec "$here/../install-java-program.sh" share-java groups 4.3 ShareWorker
+[ "$1" != java ] || exec "$here/../install-java-program.sh" share-java groups 4.4 ShareWorker
 "$here/install.sh" "$1"
 cp "$here/librdkafka_share.py" "$there"
 case $1 in

@@ -6,7 +6,7 @@ there=$TOOLS/groups
 mkdir -p "$there" "$TOOLS/bin"
 case $1 in
   java)
-    exec "$here/../install-java-program.sh" members-java groups 4.3 GroupMembers
+    exec "$here/../install-java-program.sh" members-java groups 4.4 GroupMembers
     ;;
   librdkafka)
     python3 -m venv "$there/python"

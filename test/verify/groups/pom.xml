@@ -7,6 +7,6 @@
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.20</version></dependency>
   </dependencies>
   <profiles>
-    <profile><id>4.3</id><properties><kafka>4.3.1</kafka></properties></profile>
+    <profile><id>4.4</id><properties><kafka>4.4.0</kafka></properties></profile>
   </profiles>
 </project>

@@ -8,8 +8,8 @@ export interface Feature {
   readonly maxVersion: number;
 }
 
-/** Kafka's number for 4.3-IV0, the release whose client protocol is served. */
-const KAFKA_RELEASE = 30;
+/** Kafka's number for 4.4-IV2, the release whose client protocol is served. */
+const KAFKA_RELEASE = 33;
 const UNSUPPORTED = ['eligible.leader.replicas.version', 'kraft.version', 'streams.version'];
 
 const FEATURE_LEVEL: Feature = { name: 'flotilla.level', minVersion: FLOOR_LEVEL, maxVersion: HIGHEST_FEATURE_LEVEL };
@@ -23,7 +23,7 @@ export const METADATA_VERSION: Feature = {
 export const FEATURES: readonly Feature[] = [
   FEATURE_LEVEL,
   { name: 'group.version', minVersion: 0, maxVersion: 1 },
-  { name: 'share.version', minVersion: 0, maxVersion: 1 },
+  { name: 'share.version', minVersion: 0, maxVersion: 2 },
   { name: 'transaction.version', minVersion: 0, maxVersion: 2 },
   METADATA_VERSION,
   ...UNSUPPORTED.map((name) => ({ name, minVersion: 0, maxVersion: 0 })),
