@@ -12,6 +12,8 @@ export interface MirrorProblem {
   readonly remedy: string;
   /** It will not go away by itself. */
   readonly isFinal: boolean;
+  /** The records are copied, but their schemas are not. */
+  readonly isOfSchemas?: boolean;
 }
 
 export interface TopicReport {

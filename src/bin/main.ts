@@ -267,7 +267,7 @@ async function run(path: string, config: BrokerConfig, warnings: readonly string
   );
   if (!isContainer(path)) return;
   while (broker.reasonNotReady() !== undefined) await sleep(READY_POLL_MS, undefined, { ref: false });
-  log.info(`Ready. ${KAFKA_READY_LINES}`);
+  log.info({ event: 'ready' }, `Ready. ${KAFKA_READY_LINES}`);
 }
 
 /** Returns undefined without audit.log.file. Audit lines then go to the broker's log. */

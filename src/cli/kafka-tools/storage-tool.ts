@@ -1,20 +1,17 @@
 /** A broker formats its own directory, so all that start scripts need of this tool is the first users. */
-import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { noteFirstUsers } from '../../node/disk/note-first-users.ts';
+import { nodeRandom } from '../../node/node-random.ts';
 import { repeatable } from '../option-values.ts';
 import { print } from '../terminal.ts';
 import { ToolCommand } from './tool-command.ts';
-
-/** deploy/image/launch reads it. */
-const FIRST_USERS_FILE = '/etc/kafka/first-users';
 
 export function storageTool(name: string): Command {
   const command = new ToolCommand(name, 'prepare the start of a broker');
   command
     .command('random-uuid')
     .description('print a random id')
-    .action(() => print(randomBytes(16).toString('base64url').replace(/^-/, 'A')));
+    .action(() => print(Buffer.from(nodeRandom.bytes(16)).toString('base64url').replace(/^-/, 'A')));
   command
     .command('format')
     .description('note the first SCRAM users; the broker formats its directory when it starts')
@@ -28,7 +25,7 @@ export function storageTool(name: string): Command {
       repeatable((text) => [text]),
     )
     .action(({ addScram }: { readonly addScram?: readonly string[] }) => {
-      if (addScram !== undefined) writeFileSync(FIRST_USERS_FILE, addScram.join(), { mode: 0o600 });
+      if (addScram !== undefined) noteFirstUsers(addScram);
       print('Flotilla formats its directory when it starts, and generates its own cluster id.');
     });
   return command;

@@ -24,7 +24,7 @@ export function problemOf(error: unknown): MirrorProblem {
   if (error instanceof MirrorStop) return error.problem;
   const remedy = isFinalError(error)
     ? 'Resolve that, and the mirror goes on'
-    : 'Check both clusters and their quotas. The mirror keeps trying';
+    : 'Check both clusters. The mirror keeps trying';
   return mirrorProblem(messageOf(error), remedy, isFinalError(error));
 }
 

@@ -29,6 +29,7 @@ export class CopyWriter {
   readonly #client: KafkaClient;
   /** A leader is here while it has a request or waiting batches. */
   readonly #byLeader = new Map<number, Waiting[]>();
+  readonly #pauses = new Set<{ cancel(): void }>();
   #waitingBytes = 0;
   #room: PromiseWithResolvers<void> | undefined;
 
@@ -54,6 +55,7 @@ export class CopyWriter {
   }
 
   close(): void {
+    for (const timer of this.#pauses) timer.cancel();
     this.#client.close();
   }
 
@@ -62,7 +64,8 @@ export class CopyWriter {
       let [count, bytes] = [0, 0];
       while (count < Math.min(line.length, REQUEST_MAX.batches) && bytes < REQUEST_MAX.bytes)
         bytes += line[count++]!.batch.length;
-      await this.#send(line.splice(0, count).filter(({ to }) => !to.hasEnded));
+      const throttleMs = await this.#send(line.splice(0, count).filter(({ to }) => !to.hasEnded));
+      if (throttleMs > 0) await this.#pause(throttleMs);
       this.#waitingBytes -= bytes;
       if (this.#waitingBytes >= WAITING_BYTES_MAX) continue;
       this.#room?.resolve();
@@ -71,8 +74,20 @@ export class CopyWriter {
     this.#byLeader.delete(leaderId);
   }
 
-  async #send(waiting: readonly Waiting[]): Promise<void> {
-    if (waiting.length === 0) return;
+  /** A throttled connection is not read, so a request would time out. After `close`, this never resolves. */
+  #pause(delayMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#client.timers.after(delayMs, () => {
+        this.#pauses.delete(timer);
+        resolve();
+      });
+      this.#pauses.add(timer);
+    });
+  }
+
+  /** Returns the time for which a quota holds the next request up. */
+  async #send(waiting: readonly Waiting[]): Promise<number> {
+    if (waiting.length === 0) return 0;
     const byPartition = Map.groupBy(waiting, ({ to }) => to);
     const topicData = Array.from(
       Map.groupBy(byPartition.keys(), ({ topicId }) => topicId),
@@ -102,5 +117,6 @@ export class CopyWriter {
       else if (result.errorCode !== ErrorCode.NONE) to.fail(errorOf(to, result.errorCode, result.errorMessage));
       else for (const { onStored } of own) onStored?.();
     }
+    return response instanceof Error ? 0 : response.throttleTimeMs;
   }
 }

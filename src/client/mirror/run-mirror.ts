@@ -58,7 +58,10 @@ export async function runMirror(clusters: Clusters, options: MirrorOptions): Pro
       notes.schemas = (await options.copySchemas?.()) ?? [];
       schemaProblem = null;
     } catch (error) {
-      schemaProblem = mirrorProblem(`${SCHEMAS_FAIL}. ${messageOf(error)}`, SCHEMAS_REMEDY, false);
+      schemaProblem = {
+        ...mirrorProblem(`${SCHEMAS_FAIL}. ${messageOf(error)}`, SCHEMAS_REMEDY, false),
+        isOfSchemas: true,
+      };
       throw error;
     }
   }

@@ -4,7 +4,6 @@ import type { KafkaClient } from '../../../client/kafka-client.ts';
 import { copyLate } from '../../../client/mirror/copy-late.ts';
 import { forceGroup, type PromotedOffset, promoteGroup } from '../../../client/mirror/promote-group.ts';
 import { forceTopic, promoteTopic, requireMirror } from '../../../client/mirror/promote-topic.ts';
-import { SCHEMAS_FAIL } from '../../../client/mirror/run-mirror.ts';
 import { nameOf } from '../../../client/topic-partition.ts';
 import { ageText } from '../../../std/age-text.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
@@ -35,7 +34,7 @@ export async function promote(target: KafkaClient, topics: readonly string[], op
     return;
   }
   const concerned = status.filter(({ topic }) => topics.length === 0 || topics.includes(topic));
-  const problem = concerned.find((each) => each.problem?.cause.startsWith(SCHEMAS_FAIL))?.problem;
+  const problem = concerned.find((each) => each.problem?.isOfSchemas)?.problem;
   if (problem)
     throw new Error(`${problem.cause}. Resolve that, or start the mirror without --schemas. Nothing was promoted`);
   const servers = await sourceServers(options, async () => onlySource(concerned));

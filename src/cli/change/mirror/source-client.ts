@@ -27,7 +27,8 @@ export async function withSource<T>(
   const source = createClient({ bootstrapServer: servers, timeout, commandConfig: fromConfig });
   try {
     await source.metadata([]).catch((error: Error) => {
-      const needsConfig = fromConfig === undefined && !/ECONNREFUSED|ENOTFOUND/.test(error.message);
+      const { code = '' } = (error.cause ?? error) as NodeJS.ErrnoException;
+      const needsConfig = fromConfig === undefined && !['ECONNREFUSED', 'ENOTFOUND'].includes(code);
       throw new Error(
         `On the source: ${error.message}${needsConfig ? '. If it requires TLS or SASL, pass --from and --from-config FILE' : ''}`,
       );
