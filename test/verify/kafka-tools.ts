@@ -9,6 +9,7 @@ const CLASSES: Readonly<Record<string, string>> = {
   'broker-api-versions': 'BrokerApiVersionsCommand',
   'client-metrics': 'ClientMetricsCommand',
   cluster: 'ClusterTool',
+  configs: 'ConfigCommand',
   'console-consumer': 'consumer.ConsoleConsumer',
   'console-producer': 'ConsoleProducer',
   'console-share-consumer': 'consumer.ConsoleShareConsumer',
@@ -66,8 +67,8 @@ export class KafkaTools {
   /** `line` is split at spaces. It names the tool without `kafka-`, and `@` stands for --bootstrap-server. */
   start(line: string, input = ''): RunningTool {
     const [name = '', ...words] = line.split(' ');
-    const main = name === 'configs' ? 'kafka.admin.ConfigCommand' : `org.apache.kafka.tools.${CLASSES[name]}`;
     const args = words.flatMap((word) => (word === '@' ? ['--bootstrap-server', this.#bootstrap()] : word));
+    const main = `org.apache.kafka.tools.${CLASSES[name]}`;
     const id = this.#running.length;
     let end!: (code: number) => void;
     const exitCode = new Promise<number>((resolve) => {

@@ -393,7 +393,7 @@ describe('the cluster', () => {
     await ok('features @ upgrade --metadata 4.4', 'metadata.version was upgraded to 33');
     await ok('features @ upgrade --feature group.version=1 --dry-run', 'group.version can be upgraded to 1');
     await ok('features @ disable --feature streams.version', 'streams.version was disabled');
-    await ok('features @ version-mapping', 'metadata.version=30');
+    await ok('features @ version-mapping', 'metadata.version=33');
     await ok('features @ feature-dependencies --feature group.version=1', 'group.version=1');
     await refused('features @ upgrade --release-version 4.4', 'Flotilla does not have this feature');
     await refused('features @ downgrade --metadata 4.2', 'It is read-only');

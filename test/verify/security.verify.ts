@@ -110,7 +110,7 @@ test("Kafka's tools create a user, who may write and read then, and delete it", 
   const bootstrap = ['--bootstrap-server', cluster.externalBootstrap.join()];
   const configs = async (...args: string[]) => {
     const admin = [...bootstrap, '--command-config', propertiesOf('admin', PASSWORD), '--entity-type', 'users'];
-    return (await run('kafka-class', ['kafka.admin.ConfigCommand', ...admin, ...args])).stdout;
+    return (await run('kafka-class', ['org.apache.kafka.tools.ConfigCommand', ...admin, ...args])).stdout;
   };
   const alice = ['--entity-name', 'alice'];
   await configs('--alter', '--add-config', 'SCRAM-SHA-512=[iterations=8192,password=alices]', ...alice);

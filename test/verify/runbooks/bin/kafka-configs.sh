@@ -1,2 +1,2 @@
 #!/bin/sh
-exec kafka-class kafka.admin.ConfigCommand "$@"
+exec kafka-class org.apache.kafka.tools.ConfigCommand "$@"
