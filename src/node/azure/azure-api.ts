@@ -42,14 +42,10 @@ export class AzureApi implements CloudApi {
 
   async download(attempt: Attempt, key: string, range: ByteRange | undefined): Promise<HttpAnswer | undefined> {
     // The response is already in memory, and reading the library's stream would copy it.
-    let answer: HttpAnswer | undefined;
-    const send: Attempt['send'] = async (request) => {
-      answer = await attempt.send(request);
-      return answer;
-    };
+    const watched = watching(attempt);
     const count = range?.to === undefined ? undefined : range.to - range.from;
-    const found = await ifExists(this.#blob({ ...attempt, send }, key).download(range?.from, count));
-    return found === undefined || isDirectory(found) ? undefined : answer;
+    const found = await ifExists(this.#blob(watched, key).download(range?.from, count));
+    return found === undefined || isDirectory(found) ? undefined : watched.answer;
   }
 
   async describe(attempt: Attempt, key: string): Promise<ObjectFacts | undefined> {
@@ -64,14 +60,15 @@ export class AzureApi implements CloudApi {
     // A server may compare names in UTF-16, which is sure to agree with the order of bytes only for ASCII.
     const startFrom = after.replace(/\P{ASCII}.*/su, '');
     const isInside = startFrom.startsWith(prefix) && startFrom !== prefix;
-    const { value: page, done } = await this.#containerFor(attempt)
+    const watched = watching(attempt);
+    const { value: page, done } = await this.#containerFor(watched)
       .listBlobsFlat({ prefix, includeMetadata: true, ...(isInside && { startFrom }) })
       .byPage({ maxPageSize: limit, ...(token && { continuationToken: token }) })
       .next();
     if (done || page.containerName === undefined) throw foreignResponse();
     const { blobItems } = page.segment;
-    // Only hierarchical namespaces report this property.
-    const isHierarchical = blobItems.some(({ properties }) => 'ResourceType' in properties);
+    // Only hierarchical namespaces report this property, which the library drops.
+    const isHierarchical = Buffer.from(watched.answer!.body).includes('<ResourceType>');
     const compare = isHierarchical ? compareWithSlashFirst : compareObjectKeys;
     const objects = blobItems
       .filter((item) => !isDirectory(item) && !item.name.endsWith('/') && compare(item.name, after) > 0)
@@ -95,6 +92,18 @@ export class AzureApi implements CloudApi {
   #blob(attempt: Attempt, key: string): BlockBlobClient {
     return this.#containerFor(attempt).getBlockBlobClient(key);
   }
+}
+
+/** The same attempt, which keeps its last response. */
+function watching(attempt: Attempt): Attempt & { answer?: HttpAnswer } {
+  const watched: Attempt & { answer?: HttpAnswer } = {
+    ...attempt,
+    async send(request) {
+      watched.answer = await attempt.send(request);
+      return watched.answer;
+    },
+  };
+  return watched;
 }
 
 async function ifExists<T>(request: Promise<T>): Promise<T | undefined> {

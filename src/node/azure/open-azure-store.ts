@@ -43,10 +43,12 @@ function httpClientOf(send: Attempt['send']): IHttpClient {
       const headers = request.headers.clone();
       for (const name of headers.headerNames()) headers.remove(name);
       for (const [name, value] of Object.entries(answer.headers)) headers.set(name, String(value));
+      const isListing = new URL(url).searchParams.has('comp');
       // A download takes its bytes from `answer`, so its stream stays empty and never ends.
-      const content = request.streamResponseStatusCodes?.has(answer.status)
-        ? { readableStreamBody: new Readable({ read: () => undefined }) }
-        : { bodyAsText: new TextDecoder().decode(answer.body) };
+      const content =
+        request.streamResponseStatusCodes?.size && answer.status < 300
+          ? { readableStreamBody: isListing ? Readable.from([answer.body]) : new Readable({ read: () => undefined }) }
+          : { bodyAsText: new TextDecoder().decode(answer.body) };
       return { request, status: answer.status, headers, ...content };
     },
   };

@@ -2,8 +2,8 @@ import { MissingPackageError } from '../../std/missing-package-error.ts';
 
 /** The tested versions. */
 export const OPTIONAL_PACKAGES = {
-  'Google Cloud Storage': 'google-auth-library@11.4.1',
-  'Azure storage': '@azure/storage-blob@12.34.0 @azure/identity@4.14.1',
+  'Google Cloud Storage': 'google-auth-library@11.4.2',
+  'Azure storage': '@azure/storage-blob@12.35.0 @azure/identity@4.14.1',
 } as const;
 
 /** Awaits the import of an optional peer dependency, and says what to install if it is missing. */
