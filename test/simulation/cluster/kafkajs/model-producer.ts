@@ -50,6 +50,8 @@ interface Send {
   readonly brokers: Map<KnownBroker, boolean>;
   /** A true leader was put into `brokers`. It stays there even if that attempt fails before it sends anything. */
   hasTrueLeader: boolean;
+  /** The last response was late, so this attempt may count as a new send, which another connection does not recognize. */
+  wasLate?: boolean;
 }
 
 export class ModelProducer {
@@ -133,7 +135,9 @@ export class ModelProducer {
         this.#noteConnection(broker, batches);
       } catch (error) {
         const moved = this.#noteConnection(broker, batches);
-        if (asFailure(error).kind === 'timeout') for (const batch of moved) send.watch.ambiguous(batch);
+        const isLate = asFailure(error).kind === 'timeout';
+        if (isLate || send.wasLate) for (const batch of moved) send.watch.ambiguous(batch);
+        send.wasLate = isLate && moved.length > 0;
         for (const batch of batches) session?.advance(batch, -batch.messages.length);
         throw error;
       }
