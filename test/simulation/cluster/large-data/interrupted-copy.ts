@@ -1,4 +1,7 @@
 /** A follower needs a snapshot transfer that takes several times as long as the gaps between its interruptions. */
+import { decodePeerMessage } from '../../../../src/raft/driver/links/peer-codec.ts';
+import { CHANNEL } from '../../../../src/raft/transport.ts';
+import { assert } from '../../../../src/std/assert.ts';
 import { brokerId } from '../../../../src/std/brands.ts';
 import type { SimulatedNetwork } from '../../simulated-network.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
@@ -27,6 +30,7 @@ export async function checkInterruptedCopy(stage: LargeStage, network: Simulated
   await throttle(stage, others);
   const sent = (): number => others.reduce((sum, { driver }) => sum + driver!.metrics.catchUpBytesSent, 0);
   const sentBefore = sent();
+  const copied = countTransfers(network, stage.groupOn(others[0]!, COPIED_TOPIC)!.groupId);
   follower.start();
   const interruptions = interruptionsOf(stage, network, others);
   const isDone = (): boolean => hasCaughtUp(stage, follower, others[0]!);
@@ -38,7 +42,28 @@ export async function checkInterruptedCopy(stage: LargeStage, network: Simulated
     if (leader !== undefined && !isDone()) await stage.random.pick(interruptions)(follower, leader);
   }
   await stage.until(isDone, FINISH_MS, stuck);
-  expectWithin('An interrupted copy has sent', sent() - sentBefore, sizeBytes, SENT_MAX);
+  expectWithin('An interrupted copy has sent', copied.stop(), sizeBytes, SENT_MAX);
+}
+
+/** The brokers' metric includes the follower's other partitions. `stop` returns the bytes of this group alone. */
+function countTransfers(network: SimulatedNetwork, groupId: number): { stop(): number } {
+  const { onSend } = network;
+  const isOfGroup = new Map<string, boolean>();
+  let bytes = 0;
+  network.onSend = (from, to, channel, message) => {
+    onSend(from, to, channel, message);
+    for (const item of channel === CHANNEL.bulk ? decodePeerMessage(message) : []) {
+      if (item.kind === 'catchUpStart') isOfGroup.set(`${from} ${item.id}`, item.groupId === groupId);
+      if (item.kind === 'catchUpPiece' && isOfGroup.get(`${from} ${item.id}`)) bytes += item.piece.length;
+    }
+  };
+  return {
+    stop() {
+      network.onSend = onSend;
+      assert(bytes > 0, 'No transfer was seen');
+      return bytes;
+    },
+  };
 }
 
 export function appendLarge(stage: LargeStage): Promise<void> {
