@@ -81,6 +81,11 @@ describe("Bitnami's variables", () => {
     expect(warnings).toContain('These settings have no effect: KAFKA_CFG_CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR');
   });
 
+  test('bring its mounted file in, which is a leftover beside other variables', () => {
+    const files = { '/bitnami/kafka/config/server.properties': 'num.partitions=3' };
+    expect([bitnami(NODE), NODE].map((each) => start(each, files).config['num.partitions'])).toEqual([3, 1]);
+  });
+
   test('name the users of every mechanism', () => {
     const users = { KAFKA_CLIENT_USERS: 'a.b@c, d', KAFKA_CLIENT_PASSWORDS: 'x"y];z' };
     const started = start({ ...bitnami(secured('SASL_PLAINTEXT')), ...users });

@@ -23,8 +23,9 @@ import { applyMountedSecrets } from './mounted-secrets.ts';
 import { describeUnused, mayMatter, rejectMisspelledListeners } from './unused-settings.ts';
 import { propertiesOfVariables, variableOf } from './variables.ts';
 
-/** Apache's or Bitnami's image reads such a file, and lets variables override it. */
-const MOUNTED_FILES = ['/mnt/shared/config/server.properties', '/bitnami/kafka/config/server.properties'];
+/** Each image reads its file, and lets variables override it. */
+const APACHE_FILE = '/mnt/shared/config/server.properties';
+const BITNAMI_FILE = '/bitnami/kafka/config/server.properties';
 const KAFKA_MODES = [
   'process.roles',
   'controller.listener.names',
@@ -84,14 +85,15 @@ interface Settings {
 }
 
 function readSettings(facts: ContainerFacts): Settings {
-  const path = MOUNTED_FILES.find((each) => facts.exists(each));
-  const mounted = readLines(path === undefined ? '' : readNamedFile(facts, 'The container', path)).values;
+  const read = (path: string): ReadonlyMap<string, string> =>
+    readLines(facts.exists(path) ? readNamedFile(facts, 'The container', path) : '').values;
+  const mounted = read(APACHE_FILE);
   const written = propertiesOfVariables(facts.environment);
-  const isApache = isForKafka(new Map([...(path === MOUNTED_FILES[0] ? mounted : []), ...written]));
+  const isApache = isForKafka(new Map([...mounted, ...written]));
   const isBitnami = !isApache && [...written.keys()].some((name) => name.startsWith(BITNAMI_PREFIX));
   if (isApache) rejectBitnamiLeftovers(written);
   const variables = isBitnami ? withoutBitnamiPrefix(written) : written;
-  const given = withoutAliases(new Map([...mounted, ...variables]));
+  const given = withoutAliases(new Map([...(isBitnami ? read(BITNAMI_FILE) : []), ...mounted, ...variables]));
   if (isBitnami && isForKafka(given) && !given.has('listeners')) given.set('listeners', BITNAMI_LISTENERS);
   return { given, variables, written, isBitnami };
 }
