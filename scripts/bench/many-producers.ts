@@ -10,6 +10,7 @@ import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { createTopic, leadersOf, openConnection, type TopicLeaders } from '../../test/support/clients/raw-client.ts';
 import { type BenchCluster, clusterCommand, withCluster } from './bench-cluster.ts';
+import { HEAP_ARGUMENTS, heapMb } from './live-heap.ts';
 
 const TOPIC = 'many';
 const AT_ONCE = 500;
@@ -134,6 +135,9 @@ async function measure(cluster: BenchCluster): Promise<void> {
   console.log(`most states on a broker: ${statesMax} of ${options.limit}; doctor reported it: ${isReported}`);
   console.log(`largest heap: ${(heapBytesMax / 2 ** 20).toFixed(0)} MB`);
   console.log(`highest RSS: ${cluster.ids.map((id) => cluster.peakRssMb(id).toFixed(0)).join(', ')} MB`);
+  const liveHeaps = await Promise.all(cluster.ids.map((id) => heapMb(cluster, id)));
+  const statesLeft = valuesOf((await scrape()).join(''), 'flotilla_producer_states');
+  console.log(`live heap at the end: ${liveHeaps.map(Math.round).join(', ')} MB, with ${statesLeft.join(', ')} states`);
 
   await Promise.all(repeated.map((written) => producers.send(written)));
   console.log(`answers to batches that were sent again: ${producers.report()}`);
@@ -146,4 +150,5 @@ async function measure(cluster: BenchCluster): Promise<void> {
   if (statesMax > options.limit || stored !== options.producers * options.each) process.exitCode = 1;
 }
 
-await withCluster({ ...options, properties: () => ({ 'max.producer.states': options.limit }) }, measure);
+const properties = () => ({ 'max.producer.states': options.limit });
+await withCluster({ ...options, nodeArguments: HEAP_ARGUMENTS, properties }, measure);
