@@ -378,6 +378,15 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     replace: 'false',
   },
   {
+    name: 'offset-by-topic-id-does-not-join',
+    bug: 'TxnOffsetCommit 6 does not add the group to the transaction',
+    harness: 'story',
+    story: 'pendingPositions',
+    file: 'src/modules/transactions/handlers/txn-offset-commit.ts',
+    find: 'context.apiVersion >= JOINING_SINCE_VERSION',
+    replace: 'context.apiVersion === JOINING_SINCE_VERSION',
+  },
+  {
     name: 'pending-offset-visible',
     bug: 'Offsets of a transaction count before its marker',
     harness: 'story',

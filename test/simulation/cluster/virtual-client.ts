@@ -15,7 +15,7 @@ import type { SimulatedTime } from '../simulated-clock.ts';
 import type { SimulatedClientNetwork } from './simulated-client-network.ts';
 import type { Tempo } from './tempo.ts';
 
-const METADATA_VERSION = 8;
+const METADATA_VERSION = 10;
 const FIND_COORDINATOR_VERSION = 2;
 const SOFTWARE = { clientSoftwareName: 'simulated', clientSoftwareVersion: '1' };
 const GROUP = 0;
@@ -41,6 +41,7 @@ export class VirtualClient {
   readonly #leaders = new Map<string, number>();
   /** From the latest Metadata response. */
   readonly #leaderEpochs = new Map<string, number>();
+  readonly #topicIds = new Map<string, string>();
   #connection: Connection | undefined;
 
   constructor(options: VirtualClientOptions) {
@@ -123,6 +124,7 @@ export class VirtualClient {
       if (port === undefined) continue;
       this.#leaders.set(`${topic}/${partitionIndex}`, port);
       this.#leaderEpochs.set(`${topic}/${partitionIndex}`, leaderEpoch);
+      this.#topicIds.set(topic, answer.topics[0]!.topicId);
     }
     const found = this.#leaders.get(`${topic}/${partition}`);
     if (found === undefined) this.switchBroker();
@@ -132,6 +134,11 @@ export class VirtualClient {
   /** -1 until a leader is known. */
   leaderEpochOf(topic: string, partition: number): number {
     return this.#leaderEpochs.get(`${topic}/${partition}`) ?? -1;
+  }
+
+  /** Undefined until a leader is known. */
+  topicIdOf(topic: string): string | undefined {
+    return this.#topicIds.get(topic);
   }
 
   forgetLeader(topic: string, partition: number): void {

@@ -10,7 +10,7 @@ import { JOIN_SERVICE } from '../../../src/modules/transactions/transaction-mess
 import { playScenes, type TransactionScene } from './transaction-scene.ts';
 
 export function pendingPositions(seed: number): Promise<void> {
-  return playScenes(seed, { aborted, overtaken, latePosition, formerMember });
+  return playScenes(seed, { aborted, afterRecord, overtaken, latePosition, formerMember });
 }
 
 async function aborted(scene: TransactionScene): Promise<void> {
@@ -18,6 +18,15 @@ async function aborted(scene: TransactionScene): Promise<void> {
   await scene.expect('An offset', producer.commitPosition({ groupId: scene.name, offset: 1 }));
   await scene.abort(producer);
   await scene.expectPosition(0);
+}
+
+/** The record teaches the client the topic's id, by which a producer of Kafka 4.4 then names it. */
+async function afterRecord(scene: TransactionScene): Promise<void> {
+  const producer = await scene.producer();
+  await scene.write(producer, 1);
+  await scene.expect('An offset', producer.commitPosition({ groupId: scene.name, offset: 1 }));
+  await scene.commit(producer);
+  await scene.expectPosition(1);
 }
 
 async function overtaken(scene: TransactionScene): Promise<void> {

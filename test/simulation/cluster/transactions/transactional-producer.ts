@@ -1,6 +1,7 @@
 /** A transactional producer for both protocol versions. It retries each request until the response is final. */
 
 import type { Connection } from '../../../../src/client/connection.ts';
+import { ZERO_UUID } from '../../../../src/kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { JOB_HEADER } from '../../../../src/kafka-protocol/job-headers.ts';
 import type { Priority } from '../../../../src/kafka-protocol/job-kinds.ts';
@@ -71,7 +72,7 @@ export class TransactionalProducer {
     this.identity = NO_IDENTITY;
   }
 
-  /** Returns up after `limitMs`. */
+  /** Gives up after `limitMs`. */
   async init(limitMs?: number): Promise<number> {
     const answer = await this.#repeat(this.coordinator, this.initAttempt(), limitMs);
     if (answer?.errorCode === ErrorCode.NONE) this.#adopt(answer);
@@ -147,8 +148,12 @@ export class TransactionalProducer {
 
   positionAttempt({ groupId, offset, member }: PendingPosition): Attempt {
     const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: `${offset}` }];
-    const request = { ...this.#who(), ...member, groupId, topics: [{ name: this.options.topic, partitions }] };
-    const version = this.#version(member === undefined ? [0, 2, 3, 4] : [3, 4], 5);
+    const { client, topic } = this.options;
+    // Kafka 4.4 clients name a topic by its id once they know it. Every other epoch acts like them.
+    const topicId = this.identity.producerEpoch % 2 === 0 ? client.topicIdOf(topic) : undefined;
+    const topics = [{ name: topic, topicId: topicId ?? ZERO_UUID, partitions }];
+    const request = { ...this.#who(), ...member, groupId, topics };
+    const version = this.#version(member === undefined ? [0, 2, 3, 4] : [3, 4], topicId === undefined ? 5 : 6);
     return async (connection) =>
       (await connection.request(txnOffsetCommitApi, version, request, this.#answerMs)).topics[0]!.partitions[0]!;
   }
