@@ -49,8 +49,9 @@ test('only the migrations and the pages on formats name a feature level below th
   expect(Math.min(...Object.values(LEVEL))).toBeGreaterThan(FLOOR_LEVEL);
 });
 
-test('only the changelog and the pages on formats name a release before the latest', () => {
-  const releases = [...read('CHANGELOG.md').matchAll(/^## (\d\S+)$/gm)].map(([, version]) => version);
+test('only the changelog and the pages on formats name a release before the one that upgrades start from', () => {
+  // The first section is this version, whether it is released or not.
+  const releases = [...read('CHANGELOG.md').matchAll(/^## (\S+)$/gm)].map(([, version]) => version).slice(1);
   expect(linesWith(/(?<![\w.@])(0\.\d+\.\d+)(?!\.?\d)/g, (found) => releases.indexOf(found) > 0)).toEqual([]);
 });
 
