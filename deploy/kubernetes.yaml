@@ -74,7 +74,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: flotilla }
       containers:
         - name: broker
-          image: flotilla:0.5.0
+          image: flotilla:0.6.0
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
