@@ -6,9 +6,9 @@ import { replayedStates } from './replayed-states.ts';
 
 const stored = (name: string): Buffer => readFileSync(new URL(name, import.meta.url));
 const recorded = JSON.parse(`${stored('replayed-states.json')}`);
-const released = readdirSync(new URL('.', import.meta.url)).filter(
-  (name) => name.endsWith('.br') && !name.endsWith(`-${HIGHEST_FEATURE_LEVEL}.br`),
-);
+/** The states of the highest level are recorded when it is released. */
+const isReleased = (name: string): boolean => name in recorded || !name.endsWith(`-${HIGHEST_FEATURE_LEVEL}.br`);
+const released = readdirSync(new URL('.', import.meta.url)).filter((name) => name.endsWith('.br') && isReleased(name));
 
 test.each(released)('%s replays to the states that record-states.ts has recorded', async (name) => {
   expect(await replayedStates(stored(name))).toEqual(recorded[name]);
