@@ -12,7 +12,7 @@ const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const releases = readdirSync(RELEASED_TYPES);
 
 /** CHANGELOG.md has the upgrade step for each. */
-const ANNOUNCED_BREAKS = [/^any<OpenQueue>.* builds it by hand\.\n.*missing the following properties.*: get, cancel$/];
+const ANNOUNCED_BREAKS: readonly RegExp[] = [];
 
 const releasedTypes = (version: string, name: string): string =>
   readFileSync(join(RELEASED_TYPES, version, `${name}.d.cts`), 'utf8');
@@ -87,6 +87,7 @@ describe('a change of the released types', () => {
     ['a narrowed option', 'queue', 'string | false | undefined', 'string | undefined'],
     ['a narrowed parameter of a method', 'testing', 'advanceTime(by: Duration)', 'advanceTime(by: number)'],
     ['a narrowed parameter of a constructor', 'queue', 'constructor(message: string', "constructor(message: 'a'"],
+    ['a narrowed parameter of a generic method', 'queue', 'get(id: string,', "get(id: 'a',"],
     ['a required parameter', 'kafkajs', '(options?:', '(options:'],
     ['another default of a type argument', 'testing', 'StoredRecord<V = string', 'StoredRecord<V = Buffer'],
   ];

@@ -64,22 +64,40 @@ function usesOfExport(declaration: string): string[] {
   }
   return [
     ...(kind === 'class' ? [`now.${name} satisfies typeof ${name};`] : []),
-    ...instancesOf(name, parameters).flatMap((type) => [
+    ...instancesOf(name, parameters).flatMap(({ type, values }) => [
       `any<now.${type}>() satisfies ${type}; // A user reads it.`,
       `any<${type}>() satisfies now.${type}; // A user builds it by hand.`,
       `any<Lost<${type}, now.${type}>>() satisfies never;`,
-      ...(kind === 'type' ? [] : callsOf(type, declaration)),
+      ...(kind === 'type'
+        ? []
+        : callsOf(
+            type,
+            declaration.replaceAll(/\w+/g, (word) => values.get(word) ?? word),
+          )),
     ]),
   ];
 }
 
+interface Instance {
+  readonly type: string;
+  /** What each type parameter stands for. */
+  readonly values: ReadonlyMap<string, string>;
+}
+
 /** A generic type is used with all its arguments, and with only the required ones. */
-function instancesOf(name: string, parameters: string | undefined): string[] {
-  if (parameters === undefined) return [name];
-  const all = parameters.split(',');
-  return [all, all.filter((each) => !each.includes('='))].map(({ length }) =>
-    length === 0 ? name : `${name}<${Array.from({ length }, (_, at) => `'argument ${at}'`).join(', ')}>`,
-  );
+function instancesOf(name: string, parameters: string | undefined): Instance[] {
+  if (parameters === undefined) return [{ type: name, values: new Map() }];
+  const all = parameters
+    .slice(1, -1)
+    .split(',')
+    .map((each) => ({ parameter: /\w+/.exec(each)![0], fallback: each.split('=')[1] }));
+  return [all, all.filter(({ fallback }) => fallback === undefined)].map((given) => {
+    const types = given.map((_, at) => `'argument ${at}'`);
+    return {
+      type: types.length === 0 ? name : `${name}<${types.join(', ')}>`,
+      values: new Map(all.map(({ parameter, fallback }, at) => [parameter, types[at] ?? fallback!])),
+    };
+  });
 }
 
 /**
