@@ -24,6 +24,8 @@ export interface Route extends Target {
 export interface RoutesOwner {
   readonly topic: string;
   readonly report: (error: Error) => void;
+  /** Routes to a topic are learned only once this returns true. */
+  readonly admit?: (topicId: string) => boolean;
   readonly onLearned?: (topic: Metadata['topics'][number]) => void;
 }
 
@@ -92,12 +94,13 @@ export class Routes {
   }
 
   learn({ brokers, topics }: Metadata): void {
-    const { topic, report, onLearned } = this.#owner;
+    const { topic, report, admit, onLearned } = this.#owner;
     const { errorCode, topicId, partitions } = topics[0]!;
     this.#servers = [...new Map([...this.#bootstrap, ...brokers].map((each) => [addressOf(each), each])).values()];
     if (errorCode === ErrorCode.NONE) this.#partitionCount = partitions.length;
     else if (!isRetriable(errorCode)) report(new RequestError(`Topic ${topic}`, errorCode));
-    for (const { partitionIndex: partition, leaderId, leaderEpoch } of partitions) {
+    const isAdmitted = partitions.length > 0 && admit?.(topicId) !== false;
+    for (const { partitionIndex: partition, leaderId, leaderEpoch } of isAdmitted ? partitions : []) {
       const leader = brokers.find(({ nodeId }) => nodeId === leaderId);
       const known = this.#routes.get(partition);
       if (leader === undefined || (known && (known.topicId !== topicId || known.leaderEpoch >= leaderEpoch))) continue;

@@ -25,7 +25,7 @@ const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 const COPY = 'errors.deadletterqueue.copy.record.enable';
 const GROUP_DEFAULTS = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' };
 
-/** From the group's configs at the worker's start. */
+/** From the group's configs at the worker's start, or when its topic was last created. */
 export interface GroupRules {
   readonly deliveryLimit: number;
   readonly lockMs: number;

@@ -5,6 +5,7 @@ import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { entryOf } from '../std/entry-of.ts';
 import type { TimerHandle } from '../std/environment.ts';
+import { messageOf } from '../std/message-of.ts';
 import { bootstrapOf, type ClientMachine, type Clients, clientsFor, suggestSecurity } from './clients.ts';
 import { divideSlots } from './divide-slots.ts';
 import { type JobMachine, JobRunner } from './job-runner.ts';
@@ -14,6 +15,7 @@ import { Membership } from './membership.ts';
 import { handBack, type Lock, PartitionLocks } from './partition-locks.ts';
 import { needs } from './permissions.ts';
 import { type GroupRules, QueueSetup } from './prepare-queue.ts';
+import { PreparedTopics } from './prepared-topics.ts';
 import type { Handler, StopOptions, Worker, WorkerOptions, WorkerState } from './queue.d.cts';
 import { type Print, Reporter } from './reporter.ts';
 
@@ -30,6 +32,7 @@ interface Parts {
   readonly clients: Clients;
   readonly client: KafkaClient;
   readonly reporter: Reporter;
+  readonly setup: QueueSetup;
   readonly rules: GroupRules;
 }
 
@@ -38,6 +41,7 @@ export class QueueWorker {
   readonly #host: SessionHost;
   readonly #runner: JobRunner;
   readonly #reporter: Reporter;
+  readonly #prepared: PreparedTopics;
   /** By the leader's address. */
   readonly #sessions = new Map<string, LeaderSession>();
   readonly #locks = new Map<string, PartitionLocks>();
@@ -64,12 +68,14 @@ export class QueueWorker {
     try {
       const metadata = await client.metadata([options.topic]).catch((error) => suggestSecurity(error, options));
       const rules = await setup.prepare();
-      const worker = new QueueWorker(options, handler, machine, { clients, client, reporter, rules });
+      const worker = new QueueWorker(options, handler, machine, { clients, client, reporter, setup, rules });
       await worker.#host.membership.join(rules.sessionMs).catch(needs(`Read on group ${options.group}`));
       await setup.warnOfOtherTopics();
       // A queue that was opened at the same time may have created the topic by now.
       const wasMissing = metadata.topics[0]!.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-      worker.#host.routes.learn(wasMissing ? await client.metadata([options.topic]).catch(() => metadata) : metadata);
+      const latest = wasMissing ? await client.metadata([options.topic]).catch(() => metadata) : metadata;
+      worker.#prepared.add(latest.topics[0]!.topicId);
+      worker.#host.routes.learn(latest);
       worker.#tick();
       return worker.#controls();
     } catch (error) {
@@ -81,7 +87,7 @@ export class QueueWorker {
   }
 
   private constructor(options: WorkerOptions, handler: Handler, machine: WorkerMachine, parts: Parts) {
-    const { clients, client, reporter, rules } = parts;
+    const { clients, client, reporter, setup, rules } = parts;
     const { report, reportFailure } = reporter;
     const memberId = Buffer.from(machine.random.bytes(16)).toString('base64url');
     const member = { groupId: options.group, memberId, topic: options.topic, report };
@@ -89,6 +95,14 @@ export class QueueWorker {
     this.#machine = machine;
     this.#reporter = reporter;
     this.#runner = new JobRunner(options, handler, machine, { report, reportFailure, rules, wake });
+    this.#prepared = new PreparedTopics({
+      clock: machine.clock,
+      prepare: async () => Object.assign(rules, await setup.prepare()),
+      onFailure: (cause) => {
+        const message = `Topic ${options.topic} is new, and its jobs wait until the worker has set up its group`;
+        if (this.#stopped === undefined) report(new Error(`${message}. ${messageOf(cause)}`, { cause }));
+      },
+    });
     this.#host = {
       ...member,
       clock: machine.clock,
@@ -98,6 +112,7 @@ export class QueueWorker {
       membership: new Membership(client, member),
       routes: new Routes(clients.pooled(), bootstrapOf(options), {
         ...member,
+        admit: (topicId) => this.#prepared.admit(topicId),
         onLearned: ({ name, errorCode }) => {
           if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
             report(new Error(`Topic ${name} does not exist. The worker waits for it`));

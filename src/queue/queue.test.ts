@@ -192,6 +192,41 @@ describe.concurrent('a worker', () => {
     await until(() => jobs.length === 3);
   });
 
+  test('gets dead letters under a prefix that was set at run time', async (t) => {
+    const own = await startCluster({ brokers: 1, topics: { jobs: 1 } });
+    const admin = createClient({ bootstrapServer: parseEndpoints(own.bootstrapServers), timeout: 30 });
+    const prefix = { name: 'errors.deadletterqueue.topic.name.prefix', value: 'dead.' };
+    await alterConfigs(admin, { kind: 'broker', name: '' }, [prefix]).finally(() => admin.close());
+    const worker = await startWorker({ brokers: own.brokers, topic: 'jobs', group: 'g', onError() {} }, () => {
+      throw new RejectJobError('It fails');
+    });
+    t.onTestFinished(() => worker.stop().then(() => own.stop()));
+    await own.produce('jobs', [{ value: 'bad' }]);
+    expect((await own.waitForRecords('dead.g', 1, PATIENTLY)).map(({ value }) => value)).toEqual(['bad']);
+  });
+
+  test('sets up its group again in a cluster that has replaced its own', async (t) => {
+    const first = await startCluster({ brokers: 1, topics: { jobs: 1 } });
+    const tried: string[] = [];
+    const options = { brokers: first.brokers, topic: 'jobs', group: 'g', attempts: 2, backoffMs: 0, onError() {} };
+    const worker = await startWorker(options, ({ value }) => {
+      tried.push(`${value}`);
+      if (`${value}` === 'bad') throw new Error('It fails');
+    });
+    t.onTestFinished(() => worker.stop({ timeoutMs: 0 }));
+    // The jobs then exist before the first fetch.
+    worker.pause();
+    await first.stop();
+    const port = Number(first.brokers[0]!.split(':').at(-1));
+    const second = await startCluster({ brokers: 1, port, topics: { jobs: 1 } });
+    t.onTestFinished(() => second.stop());
+    await second.produce('jobs', [{ value: 'early' }, { value: 'bad' }]);
+    worker.resume();
+    await until(() => tried.length === 3);
+    expect(tried).toEqual(['early', 'bad', 'bad']);
+    expect((await second.waitForRecords('dlq.g', 1, PATIENTLY)).map(({ value }) => value)).toEqual(['bad']);
+  });
+
   test('hands back a job that arrives after the stop, at no cost', async (t) => {
     await fill('rest', [{ value: 'unstarted' }]);
     let stopped: Promise<void> | undefined;
