@@ -32,7 +32,7 @@ export const LEVEL = {
   manualTicks: 18,
   /** A topic can be the mirror of another cluster's, with its offsets. */
   mirrors: 18,
-  /** The topic and group configs that came with Kafka 4.4. */
+  /** The configs that came with Kafka 4.4, and the values that it lets tools set for all brokers. */
   kafka44Configs: 18,
 } as const;
 

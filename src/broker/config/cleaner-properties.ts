@@ -1,6 +1,8 @@
-import { long, ratio } from './config-definition.ts';
+import { LEVEL } from '../../std/feature-level.ts';
+import { type ConfigDefinition, long, ratio } from './config-definition.ts';
 
 const MIB = 2 ** 20;
+const UNLIMITED = 2 ** 53;
 const FOR_TOPICS = 'For topics with cleanup.policy=compact:';
 
 export const CLEANER_PROPERTIES = {
@@ -34,21 +36,21 @@ export const CLEANER_PROPERTIES = {
     documentation:
       "Memory for a partition's keys during compaction, at 24 bytes per key. If they do not fit, compaction takes several passes.",
   }),
-  'log.cleaner.io.max.bytes.per.second': long({
-    default: 32 * MIB,
-    min: 1024,
-    documentation:
-      'Maximum I/O rate of compaction. Unlike in Kafka it is limited by default, because other disk I/O delays the flushes that producers wait for.',
-  }),
+  'log.cleaner.io.max.bytes.per.second': orUnlimited(
+    long({
+      default: 32 * MIB,
+      min: 1024,
+      documentation:
+        'Maximum I/O rate of compaction. Unlike in Kafka it is limited by default, because other disk I/O delays the flushes that producers wait for.',
+    }),
+  ),
 };
 
-const RATE = 'log.cleaner.io.max.bytes.per.second';
-
-/** A dynamic cluster-wide value overrides the broker's file. */
-export function cleanerRate(
-  ofAll: ReadonlyMap<string, string> | undefined,
-  config: { readonly [RATE]: number },
-): number {
-  const rate = ofAll?.get(RATE);
-  return rate === undefined ? config[RATE] : CLEANER_PROPERTIES[RATE].parse(rate);
+/** Kafka writes "no limit" as the largest double. */
+function orUnlimited(rate: ConfigDefinition<number>): ConfigDefinition<number> {
+  return {
+    ...rate,
+    parse: (text) => (Number(text) === Number.MAX_VALUE ? UNLIMITED : rate.parse(text)),
+    levelOf: (value) => (value === UNLIMITED ? LEVEL.kafka44Configs : undefined),
+  };
 }

@@ -33,6 +33,27 @@ const FILE_ONLY: readonly (readonly [names: RegExp, why: string])[] = [
   [/^log\.flush\./, ALWAYS_FLUSHED],
   [/^socket\.(send|receive)\.buffer\.bytes$/, 'The kernel sizes the buffers of sockets'],
   [/^(metric\.reporters|(jmx|confluent\.(metrics|support))\..+)$/, 'Metrics are served on http.listener'],
+  [/^group\.streams\./, 'Streams groups are not supported'],
+  [/^delegation\.token\./, 'Delegation tokens are not supported'],
+  ...[
+    /^add\.partitions\.to\.txn\./,
+    /^(auto\.leader\.rebalance|controlled\.shutdown|follower\.fetch\.last\.tiered\.offset|log\.cleaner)\.enable$/,
+    /^(broker\.(heartbeat\.interval|session\.timeout)|initial\.broker\.registration\.timeout)\.ms$/,
+    /^controller\.(quorum\.(append|auto|election|fetch|request|retry)|socket)\./,
+    /^(cordoned\.log\.dirs|leader\.imbalance\.check\.interval\.seconds|max\.decompressed\.message\.bytes)$/,
+    /^(group|share)\.coordinator\./,
+    /^group\.share\.(assignors|assignment\.interval\.ms)$/,
+    /^group\.share\.(min|max)\.(assignment|delivery|heartbeat|partition|record|session\.timeout)\./,
+    /^(kafka\.metrics|metrics\.(num|recording|sample)|telemetry)\./,
+    /^log\.(cleaner\.io\.buffer\.load\.factor|dir\.failure\.timeout\.ms|remote\.copy\.lag\..+|roll\.jitter\.hours)$/,
+    /^metadata\.(log\.(max|segment)|max)\./,
+    /^offsets\.(commit\.timeout\.ms|load\.buffer\.size|topic\.(compression\.codec|segment\.bytes))$/,
+    /^(queued\.max\.requests|replica\.high\.watermark\.checkpoint\.interval\.ms|request\.timeout\.ms)$/,
+    /^remote\.(list\.offsets|log\.(index|metadata|reader|storage\.(manager\.impl|system)))\./,
+    /^socket\.(connection\.setup|listen)\./,
+    /^transaction\.(abort\.timed|partition\.verification|state\.log\.(load|segment)|two\.phase)\./,
+    /\.(purgatory\.purge\.interval\.requests|thread\.pool\.size|quota\.window\.(num|size\.seconds))$/,
+  ].map((names) => [names, 'Flotilla has no counterpart of this Kafka setting'] as const),
 ];
 
 /** Undefined for any other name. */

@@ -51,6 +51,8 @@ const OF_GROUPS: readonly string[] = [
 
 const OF_BROKERS: readonly string[] = [
   ...OF_TOPICS.flatMap((name) => TOPIC_CONFIGS[name].synonyms.map(({ property }) => property)),
+  'errors.deadletterqueue.auto.create.topics.enable',
+  'errors.deadletterqueue.topic.name.prefix',
   'group.consumer.assignment.interval.ms',
   'log.cleaner.io.max.bytes.per.second',
 ];

@@ -1,6 +1,7 @@
 /** The broker properties and group configs of share groups. */
 import { offsetResetIn } from '../../kafka-protocol/share-offset-reset.ts';
 import { boolean, type ConfigDefinition, int, long, oneOf, text } from './config-definition.ts';
+import { sinceKafka44 } from './inert-topic-configs.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 /** A delivery count has 16 bits on the wire. */
@@ -62,16 +63,20 @@ export const SHARE_PROPERTIES = {
     documentation:
       'Maximum bytes that the partitions led by a broker keep past their retention, for unfinished jobs and open dead letters. Above this, or on a full disk, the oldest are deleted and counted as lost.',
   }),
-  'errors.deadletterqueue.auto.create.topics.enable': boolean({
-    default: false,
-    documentation: "Creates a share group's dead-letter topic when it is first needed.",
-  }),
-  'errors.deadletterqueue.topic.name.prefix': text({
-    default: 'dlq.',
-    allowed: 'any text',
-    documentation: 'Only topics whose names start with this can receive dead letters.',
-    parse: (value: string): string => value.trim(),
-  }),
+  'errors.deadletterqueue.auto.create.topics.enable': sinceKafka44(
+    boolean({
+      default: false,
+      documentation: "Creates a share group's dead-letter topic when it is first needed.",
+    }),
+  ),
+  'errors.deadletterqueue.topic.name.prefix': sinceKafka44(
+    text({
+      default: 'dlq.',
+      allowed: 'any text',
+      documentation: 'Only topics whose names start with this can receive dead letters.',
+      parse: (value: string): string => value.trim(),
+    }),
+  ),
 };
 
 export const SHARE_CONFIGS = {

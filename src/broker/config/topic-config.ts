@@ -271,8 +271,20 @@ export const DYNAMIC_BROKER_PROPERTIES: ReadonlySet<BrokerPropertyName> = new Se
     .map((synonym) => synonym.property),
   'log.cleaner.io.max.bytes.per.second',
   'gateway.exempt.client.ids',
+  'errors.deadletterqueue.auto.create.topics.enable',
+  'errors.deadletterqueue.topic.name.prefix',
   'group.consumer.assignment.interval.ms',
 ]);
+
+/** A property's value. One that was set for all brokers at run time, which `ofAll` has, overrides the broker's file. */
+export function clusterWide<Name extends BrokerPropertyName>(
+  name: Name,
+  ofAll: ReadonlyMap<string, string> | undefined,
+  config: Pick<BrokerConfig, Name>,
+): BrokerConfig[Name] {
+  const value = ofAll?.get(name);
+  return value === undefined ? config[name] : (BROKER_PROPERTIES[name].parse(value) as BrokerConfig[Name]);
+}
 
 export interface ConfigCandidate {
   readonly name: string;

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { definitionOf } from './broker-property.ts';
+import { whyInert } from './inert-broker-properties.ts';
 import { parseBrokerConfig } from './parse-broker-config.ts';
 import { refuseUnknown, unknownProperty } from './unserved-properties.ts';
 
@@ -63,6 +65,20 @@ test.each([
   [`${LOGIN}super.users=User:admin`, 'authorizer.class.name='],
 ])('a typo that would leave the broker unprotected is fatal: %j', (lines, meant) => {
   expect(() => parseBrokerConfig(BASE + lines)).toThrow(`Allowed: ${meant}`);
+});
+
+test.each([
+  'broker.session.timeout.ms',
+  'group.share.max.delivery.count.limit',
+  'group.streams.max.size',
+  'log.remote.copy.lag.ms',
+  'remote.log.manager.copy.quota.window.size.seconds',
+])("Kafka's %s is not taken for a typo", (name) => {
+  expect(parseBrokerConfig(`${BASE}${name}=1`).warnings).toEqual([expect.stringMatching(/is ignored: /)]);
+});
+
+test('no property that has an effect counts as one without', () => {
+  expect(Object.keys(BROKER_PROPERTIES).filter((name) => whyInert(name) !== undefined)).toEqual([]);
 });
 
 test('other typos are warnings', () => {

@@ -14,10 +14,9 @@ import { decodeReplicaDescriptor } from '../cluster/replica-descriptor.ts';
 import type { ClusterTime } from '../cluster/time/cluster-time.ts';
 import { DeletionTime } from '../cluster/time/deletion-time.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { cleanerRate } from '../config/cleaner-properties.ts';
 import { throttledRate } from '../config/per-broker-configs.ts';
 import { deletesLocalCopies } from '../config/remote-storage-rules.ts';
-import { resolveTopicSettings } from '../config/topic-config.ts';
+import { clusterWide, resolveTopicSettings } from '../config/topic-config.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { CoordinatedPartition, Coordinator } from '../coordinator/coordinator.ts';
 import { LogCleaner } from '../partition/compaction/log-cleaner.ts';
@@ -195,7 +194,8 @@ export class Partitions {
       intervalMs: config['log.cleaner.backoff.ms'],
       tableBytes: config['log.cleaner.dedupe.buffer.size'],
       entriesApplied: () => raft.metrics.entriesApplied,
-      bytesPerSecond: () => cleanerRate(this.#options.image().brokerConfigs.get(''), config),
+      bytesPerSecond: () =>
+        clusterWide('log.cleaner.io.max.bytes.per.second', this.#options.image().brokerConfigs.get(''), config),
       partitions: () => this.#open,
       replicas: () =>
         Array.from(this.#byStateMachine.values(), (local) => [local.groupId, local.stateMachine] as const),

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { NO_LIMITS } from '../../../../test/fakes/no-limits.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { logIndex, term } from '../../../std/brands.ts';
-import { FLOOR_LEVEL } from '../../../std/feature-level.ts';
+import { FLOOR_LEVEL, LEVEL } from '../../../std/feature-level.ts';
 import { GROUP } from '../../security/rights.ts';
 import type { ConfigChange } from '../controller/change-requests.ts';
 import { applyMetadataCommand } from '../metadata/apply-metadata-command.ts';
@@ -116,4 +116,14 @@ test.each([
   const set = (value: string): ConfigChange => ({ ...group('', { [name]: value }), resource: 'broker' });
   expect(new Controller().alter(set(invalid))).toEqual([INVALID_CONFIG]);
   expect(new Controller().alter(set(valid))).toEqual([NONE]);
+});
+
+test.each([
+  ['errors.deadletterqueue.auto.create.topics.enable', 'true'],
+  ['errors.deadletterqueue.topic.name.prefix', 'dead.'],
+  ['log.cleaner.io.max.bytes.per.second', '1.7976931348623157E308'],
+])('%s=%s can be set once all brokers obey it', (name, value) => {
+  const change: ConfigChange = { ...group('', { [name]: value }), resource: 'broker' };
+  expect(new Controller().alter(change)).not.toEqual([NONE]);
+  expect(new Controller(LEVEL.kafka44Configs).alter(change)).toEqual([NONE]);
 });

@@ -8,7 +8,7 @@ import { definePeerService, json } from '../../../broker/calls/peer-service.ts';
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import type { TopicImage } from '../../../broker/cluster/metadata/metadata-image.ts';
 import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
-import { TOPIC_CONFIGS } from '../../../broker/config/topic-config.ts';
+import { clusterWide, TOPIC_CONFIGS } from '../../../broker/config/topic-config.ts';
 import { ledPartition } from '../../../broker/handlers/partition-access.ts';
 import type { ProduceResult } from '../../../broker/partition/partition-log.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
@@ -46,7 +46,8 @@ export async function findDeadLetterTopic(
   name: string,
   { groupId, log }: ShareHost,
 ): Promise<TopicImage | Obstacle> {
-  const prefix = config['errors.deadletterqueue.topic.name.prefix'];
+  const ofAll = cluster.image.brokerConfigs.get('');
+  const prefix = clusterWide('errors.deadletterqueue.topic.name.prefix', ofAll, config);
   if (!name.startsWith(prefix) || name === log.topic) {
     const why =
       name === log.topic
@@ -55,7 +56,10 @@ export async function findDeadLetterTopic(
     const command = flotillaCommand('configs', 'set', '--group', groupId, 'errors.deadletterqueue.topic.name=TOPIC');
     return { cause: `The dead-letter topic ${name} ${why}`, ...advise('Choose another topic', command) };
   }
-  if (!cluster.image.topics.has(name) && config['errors.deadletterqueue.auto.create.topics.enable']) {
+  if (
+    !cluster.image.topics.has(name) &&
+    clusterWide('errors.deadletterqueue.auto.create.topics.enable', ofAll, config)
+  ) {
     const wanted = {
       name,
       partitionCount: -1,
