@@ -55,10 +55,12 @@ it('shows and resets a share group, for which Kafka has no counts', async () => 
   await screenshot(page, 'kafka-share-group');
   await worker.stop();
   const groups = (words: string) => stage.flotilla('groups', ...words.split(' '), '--bootstrap-server', bootstrap);
-  expect(await groups('describe mailer')).toMatch(/START +LAG\nemails +0 +[01] +0\n.*share.delivery.count.limit +5/s);
+  expect(await groups('describe mailer')).toMatch(
+    /START +LAG\nemails +0 +[01] +0\n.*topic.name +dlq.mailer\n.*count.limit +10/s,
+  );
   expect(await groups('list')).toMatch(/mailer +Empty +share +share +0/);
   expect(await groups('reset-offsets mailer --topic emails --to latest')).toMatch(/emails +0 +1 /);
-  await expect(groups('resend mailer')).rejects.toThrow('has no dead-letter topic');
+  expect(await groups('resend mailer')).toContain('nothing new to send in dlq.mailer');
   expect(await groups('delete mailer')).toContain('Deleted mailer');
 });
 
