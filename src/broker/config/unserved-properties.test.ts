@@ -5,7 +5,7 @@ import { whyInert } from './inert-broker-properties.ts';
 import { parseBrokerConfig } from './parse-broker-config.ts';
 import { refuseUnknown, unknownProperty } from './unserved-properties.ts';
 
-/** All security properties of a Kafka 4.3 broker. */
+/** The security properties of a Kafka broker. */
 const KAFKA = `
   authorizer.class.name controller.listener.names early.start.listeners inter.broker.listener.name
   principal.builder.class sasl.client.callback.handler.class sasl.enabled.mechanisms sasl.jaas.config
@@ -20,6 +20,7 @@ const KAFKA = `
   sasl.oauthbearer.assertion.claim.nbf.seconds sasl.oauthbearer.assertion.claim.sub
   sasl.oauthbearer.assertion.file sasl.oauthbearer.assertion.private.key.file
   sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.template.file
+  sasl.oauthbearer.allow.unverified.audience sasl.oauthbearer.allow.unverified.issuer
   sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret
   sasl.oauthbearer.clock.skew.seconds sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer
   sasl.oauthbearer.jwks.endpoint.refresh.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms

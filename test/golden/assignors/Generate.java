@@ -1,5 +1,5 @@
 /*
- * Prints assignments.jsonl: what the assignors of Apache Kafka 4.3.1 compute for random groups that change step by step.
+ * Prints assignments.jsonl: what the assignors of Apache Kafka 4.4.0 compute for random groups that change step by step.
  *
  *     java -cp "$CLASSPATH" Generate.java > assignments.jsonl
  *
