@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { SimulatedTime } from '../../test/simulation/simulated-clock.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import type { Socket, SocketHandlers } from '../std/network.ts';
-import { KafkaClient } from './kafka-client.ts';
+import { isFinalError, KafkaClient } from './kafka-client.ts';
+import { findLeaders } from './leaders.ts';
 
 /** Accepts all writes and never responds. */
 class SilentSocket implements Socket {
@@ -19,6 +20,22 @@ class SilentSocket implements Socket {
 }
 
 describe('KafkaClient', () => {
+  it('finds a partition that its first broker has not heard of, and stays with a broker that has', async () => {
+    const time = new SimulatedTime();
+    const brokers = [1, 2].map((nodeId) => ({ nodeId, host: 'broker', port: nodeId }));
+    // Broker 1 knows one partition, and broker 2 two.
+    const askOnce = async ({ port }: { port: number }) => {
+      const partitions = Array.from({ length: port }, (_, partitionIndex) => ({ partitionIndex, leaderId: 2 }));
+      return { brokers, topics: [{ name: 't', errorCode: 0, partitions }] };
+    };
+    const options = { bootstrap: brokers, timers: time, clock: time, clientId: 'c', timeoutMs: 30_000 };
+    const client = new KafkaClient({ ...options, connect: async () => new SilentSocket() });
+    Object.assign(client, { askOnce });
+    expect(await findLeaders(client, [{ topic: 't', partition: 1 }])).toEqual([brokers[1]]);
+    expect((await client.metadata(['t'])).topics[0]!.partitions).toHaveLength(2);
+    expect(isFinalError((await findLeaders(client, [{ topic: 't', partition: 2 }]))[0])).toBe(true);
+  });
+
   it('rejects in-flight requests when closed, and opens no more connections', async () => {
     const time = new SimulatedTime();
     const sockets: SilentSocket[] = [];

@@ -45,6 +45,7 @@ export type Carrier = Pick<KafkaClient, 'askOnce' | 'close'>;
 
 export type Metadata = DecodedResponseOf<typeof metadataApi>;
 
+const SECOND_OPINION_MS = 2000;
 const RETRY_MS = 100;
 const HEDGE_DELAY_MS = 1_000;
 const SILENT = `silent for ${HEDGE_DELAY_MS / 1000} s`;
@@ -70,6 +71,11 @@ export interface ClientRequest<A extends AnyApi> {
   /** A carrier must not merge it with requests about other topics, which could delay it. */
   readonly isUrgent?: boolean;
   readonly codeOf?: (response: DecodedResponseOf<A>) => number | undefined;
+}
+
+interface Wanted {
+  readonly topic: string;
+  readonly partition: number;
 }
 
 interface OpenBroker {
@@ -138,6 +144,24 @@ export class KafkaClient {
     return metadata;
   }
 
+  /**
+   * A broker double-checks an unknown topic, but not an unknown partition. One with a full disk may be far behind, so the
+   * others are asked too. The client then stays with the one that knows.
+   */
+  async metadataOf(partitions: readonly Wanted[]): Promise<Metadata> {
+    const names = [...new Set(partitions.map(({ topic }) => topic))];
+    const first = await this.metadata(names);
+    if (!lacksPartition(first, partitions)) return first;
+    const body = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false };
+    const asked = first.brokers.map(async (broker) => {
+      const metadata = await this.askOnce(broker, { api: metadataApi, body }, SECOND_OPINION_MS);
+      if (lacksPartition(metadata, partitions)) throw new Error('This broker knows no more');
+      this.#lastAnswering = broker;
+      return metadata;
+    });
+    return Promise.any(asked).catch(() => first);
+  }
+
   askController<A extends AnyApi>(question: ClientRequest<A>): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
       const { brokers, controllerId } = await this.metadata([]);
@@ -159,7 +183,7 @@ export class KafkaClient {
     question: ClientRequest<A>,
   ): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
-      const { brokers, topics } = await this.metadata([topic]);
+      const { brokers, topics } = await this.metadataOf([{ topic, partition }]);
       const [found] = topics;
       const code = found?.errorCode ?? ErrorCode.NONE;
       // An unknown topic is final, because the broker double-checks before it reports one.
@@ -358,6 +382,12 @@ export class KafkaClient {
       throw error;
     }
   }
+}
+
+function lacksPartition({ topics }: Metadata, wanted: readonly Wanted[]): boolean {
+  const known = topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
+  const counts = new Map(known.map(({ name, partitions }) => [name, partitions.length]));
+  return wanted.some(({ topic, partition }) => partition >= (counts.get(topic) ?? Number.POSITIVE_INFINITY));
 }
 
 /** Whether the error is final, so that a retry cannot help. */

@@ -18,7 +18,7 @@ export async function findLeaders(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<(Leader | Error)[]> {
-  return leadersIn(await client.metadata([...new Set(partitions.map(({ topic }) => topic))]), partitions);
+  return leadersIn(await client.metadataOf(partitions), partitions);
 }
 
 export function leadersIn(metadata: Metadata, partitions: readonly TopicPartition[]): (Leader | Error)[] {

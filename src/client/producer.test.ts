@@ -39,6 +39,7 @@ class FakeTopic {
       },
       ask: async () => ({ errorCode: ErrorCode.NONE, producerId: 7, producerEpoch: 0 }),
       metadata: async () => this.#describe(),
+      metadataOf: async () => this.#describe(),
       askOnce: async (leader: Endpoint, request: ClientRequest<typeof produceApi>) => this.#produce(leader, request),
     };
     return Producer.open(client as unknown as KafkaClient, 't');

@@ -173,13 +173,10 @@ export class Producer {
 
   async #lookUp(writers: readonly Writer[]): Promise<void> {
     const { client, topic, routes } = this.#host;
-    const metadata = await client.metadata([topic]);
+    const partitions = writers.map(({ partition }) => ({ topic, partition }));
+    const metadata = await client.metadataOf(partitions);
     routes.learn(metadata);
-    const leaders = leadersIn(
-      metadata,
-      writers.map(({ partition }) => ({ topic, partition })),
-    );
-    for (const [at, leader] of leaders.entries()) {
+    for (const [at, leader] of leadersIn(metadata, partitions).entries()) {
       if (isFinalError(leader)) throw leader;
       if (leader instanceof Error) writers[at]!.problem = leader;
     }

@@ -83,7 +83,7 @@ export class PartitionKeeper {
     const { source, target } = this.#clusters;
     const topics = new Map(due.map(({ topic }) => [topic, this.#topics.get(topic)!]));
     const names = [...topics.keys()];
-    const [theirs, ours] = await Promise.all([source.metadata(names).catch(onSource), target.metadata(names)]);
+    const [theirs, ours] = await Promise.all([source.metadata(names).catch(onSource), target.metadataOf(due)]);
     const compared = await comparePartitions(
       this.#clusters,
       due.map(({ topic, partition }) => {
