@@ -138,8 +138,7 @@ export class KafkaClient {
 
   /** Null requests all topics. Never auto-creates a topic. */
   async metadata(topics: readonly string[] | null): Promise<Metadata> {
-    const body = { topics: topics?.map((name) => ({ name })) ?? null, allowAutoTopicCreation: false };
-    const metadata = await this.#lookUp({ api: metadataApi, body });
+    const metadata = await this.#lookUp(metadataRequest(topics));
     this.#brokers = metadata.brokers;
     return metadata;
   }
@@ -152,9 +151,8 @@ export class KafkaClient {
     const names = [...new Set(partitions.map(({ topic }) => topic))];
     const first = await this.metadata(names);
     if (!lacksPartition(first, partitions)) return first;
-    const body = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false };
     const asked = first.brokers.map(async (broker) => {
-      const metadata = await this.askOnce(broker, { api: metadataApi, body }, SECOND_OPINION_MS);
+      const metadata = await this.askOnce(broker, metadataRequest(names), SECOND_OPINION_MS);
       if (lacksPartition(metadata, partitions)) throw new Error('This broker knows no more');
       this.#lastAnswering = broker;
       return metadata;
@@ -382,6 +380,11 @@ export class KafkaClient {
       throw error;
     }
   }
+}
+
+export function metadataRequest(topics: readonly string[] | null): ClientRequest<typeof metadataApi> {
+  const body = { topics: topics?.map((name) => ({ name })) ?? null, allowAutoTopicCreation: false };
+  return { api: metadataApi, body };
 }
 
 function lacksPartition({ topics }: Metadata, wanted: readonly Wanted[]): boolean {

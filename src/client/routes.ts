@@ -4,8 +4,14 @@
  */
 
 import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
-import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
-import { addressOf, type Endpoint, isFinalError, type KafkaClient, type Metadata } from './kafka-client.ts';
+import {
+  addressOf,
+  type Endpoint,
+  isFinalError,
+  type KafkaClient,
+  type Metadata,
+  metadataRequest,
+} from './kafka-client.ts';
 import { RequestError } from './request-error.ts';
 
 const REFRESH_MS = { urgent: 200, usual: 3000 };
@@ -85,9 +91,8 @@ export class Routes {
     if (this.#asking.has(addressOf(server))) return;
     this.#askedMs = nowMs;
     this.#asking.add(addressOf(server));
-    const body = { topics: [{ name: this.#owner.topic }], allowAutoTopicCreation: false };
     void this.#client
-      .askOnce(server, { api: metadataApi, body, isUrgent: true }, TIMEOUT_MS)
+      .askOnce(server, { ...metadataRequest([this.#owner.topic]), isUrgent: true }, TIMEOUT_MS)
       .then((metadata) => this.learn(metadata))
       .catch((error: Error) => isFinalError(error) && this.#owner.report(error))
       .finally(() => this.#asking.delete(addressOf(server)));

@@ -16,29 +16,3 @@ export const GATEWAY_PROPERTIES = {
         .filter((pattern) => pattern !== ''),
   }),
 };
-
-/** A value set for the whole cluster at run time overrides the broker's file. */
-export function isExemptClient(
-  clientId: string,
-  clusterConfigs: ReadonlyMap<string, string> | undefined,
-  config: { readonly [EXEMPT_CLIENT_IDS]: readonly string[] },
-): boolean {
-  const value = clusterConfigs?.get(EXEMPT_CLIENT_IDS);
-  const patterns = value === undefined ? config[EXEMPT_CLIENT_IDS] : GATEWAY_PROPERTIES[EXEMPT_CLIENT_IDS].parse(value);
-  return patterns.some((pattern) => matches(pattern, clientId));
-}
-
-/** Not a regular expression, whose running time a long client id could blow up. */
-function matches(pattern: string, clientId: string): boolean {
-  const [prefix = '', ...inner] = pattern.split('*');
-  const suffix = inner.pop();
-  if (suffix === undefined) return clientId === prefix;
-  if (!clientId.startsWith(prefix)) return false;
-  let position = prefix.length;
-  for (const part of inner) {
-    const found = clientId.indexOf(part, position);
-    if (found === -1) return false;
-    position = found + part.length;
-  }
-  return clientId.length - position >= suffix.length && clientId.endsWith(suffix);
-}

@@ -17,7 +17,7 @@ import type { Random, TimerHandle } from '../../std/environment.ts';
 import { onSharedTimer, TICK_MS } from '../../std/shared-timer.ts';
 import { sleep } from '../../std/sleep.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { isExemptClient } from '../config/gateway-properties.ts';
+import { isExemptClient } from '../config/exempt-clients.ts';
 import { type Coordinator, GROUP_KEY_TYPE } from '../coordinator/coordinator.ts';
 import { deleteRecordsHandler } from '../handlers/delete-records.ts';
 import { fetchHandler } from '../handlers/fetch.ts';

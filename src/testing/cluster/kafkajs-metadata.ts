@@ -1,4 +1,4 @@
-import { isExemptClient } from '../../broker/config/gateway-properties.ts';
+import { isExemptClient } from '../../broker/config/exempt-clients.ts';
 import { GROUP_KEY_TYPE } from '../../broker/coordinator/coordinator.ts';
 import { withLeader } from '../../broker/gateway/gateway-choice.ts';
 import type { AnyHandler, RequestContext } from '../../broker/network/dispatch.ts';

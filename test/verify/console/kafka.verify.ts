@@ -56,7 +56,7 @@ it('shows and resets a share group, for which Kafka has no counts', async () => 
   await worker.stop();
   const groups = (words: string) => stage.flotilla('groups', ...words.split(' '), '--bootstrap-server', bootstrap);
   expect(await groups('describe mailer')).toMatch(
-    /START +LAG\nemails +0 +[01] +0\n.*topic.name +dlq.mailer\n.*count.limit +10/s,
+    /START +LAG\nemails +0 +[01] +0\n.*errors.deadletterqueue.topic.name +dlq.mailer\n.*share.delivery.count.limit +10/s,
   );
   expect(await groups('list')).toMatch(/mailer +Empty +share +share +0/);
   expect(await groups('reset-offsets mailer --topic emails --to latest')).toMatch(/emails +0 +1 /);

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EXEMPT_CLIENT_IDS, isExemptClient } from './gateway-properties.ts';
+import { isExemptClient } from './exempt-clients.ts';
+import { EXEMPT_CLIENT_IDS } from './gateway-properties.ts';
 
 const inFile = (...patterns: string[]) => ({ [EXEMPT_CLIENT_IDS]: patterns });
 
