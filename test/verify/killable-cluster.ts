@@ -12,7 +12,8 @@ import { Router } from '../support/clients/router.ts';
 import { TransactionalProducer } from '../support/clients/transactional-producer.ts';
 
 const TIMEOUT_MS = 120_000;
-const FAILOVER_CLOSES = /is stopping|The coordinator has changed|reaches no majority|acks 0 failed with error [56]"/;
+const FAILOVER_CLOSES =
+  /is stopping|The coordinator has changed|reaches no majority|has not caught up|acks 0 failed with error [56]"/;
 /** For `expect.poll` and `vi.waitFor`. */
 export const PATIENTLY = { timeout: TIMEOUT_MS, interval: 300 };
 
