@@ -3,7 +3,7 @@
 import type { MetadataImage } from '../../broker/cluster/metadata/metadata-image.ts';
 import type { CoordinatorLog } from '../../broker/coordinator/coordinator-log.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { entryOf } from '../../std/entry-of.ts';
+import { listedPartitions } from '../../kafka-protocol/listed-partitions.ts';
 import { COMMITTED_ANY_TIME, type CommittedOffset, encodeGroupCommand, type GroupCommand } from './group-command.ts';
 import type { GroupConfig } from './group-config.ts';
 import { COMMIT_BYTES_MAX, offsetRecordBytes } from './group-records.ts';
@@ -163,14 +163,12 @@ export class GroupOffsets {
           [...partitions.keys()].map((partition) => ({ topic, partition })),
         );
       if (this.#hasDoubtfulTopic(keys)) return done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, []);
-      // No key may contain the topic's name: a request can repeat a name of 32 KB for 200,000 partitions.
-      const pending = new Map<string, Set<number>>();
-      for (const { topic, partition } of this.#state.pending(groupId))
-        entryOf(pending, topic, () => new Set()).add(partition);
+      const pending = this.#state.pending(groupId).map(({ topic, partition }) => ({ topic, partitions: [partition] }));
+      const isPending = listedPartitions(pending, ({ topic }) => topic);
       const found = keys.map((key) => ({
         ...key,
         value: committed.get(key.topic)?.get(key.partition),
-        isUnstable: pending.get(key.topic)?.has(key.partition) ?? false,
+        isUnstable: isPending(key.topic, key.partition),
       }));
       const isCurrent = ({ topic, value }: OffsetAnswer): boolean =>
         value === undefined || value.topicId === this.#options.image().topics.get(topic)?.topicId;
