@@ -35,6 +35,8 @@ export class SimulatedTime implements Clock, Timers {
   #running = false;
   /** Events that ran so far; two runs of one seed must agree on it. */
   eventsRun = 0;
+  /** The value of `now` at the latest `leap`. */
+  leapedAtMs = Number.NEGATIVE_INFINITY;
   #wallStartMs: number;
 
   constructor(options: { wallStartMs?: number } = {}) {
@@ -56,6 +58,7 @@ export class SimulatedTime implements Clock, Timers {
   /** Advances all wall clocks without running events, to simulate days of downtime. */
   leap(byMs: number): void {
     this.#wallStartMs += byMs;
+    this.leapedAtMs = this.#nowMs;
   }
 
   /** With a `machine`, the callback is delayed while it is paused, and dropped once it is killed. */

@@ -67,12 +67,13 @@ export class LimitChecks {
   }
 
   #start(fromMs: number, forbiddenSinceMs = Number.POSITIVE_INFINITY): string | undefined {
-    const { limits, hasSteadyClocks } = this.#options;
+    const { limits, time, hasSteadyClocks } = this.#options;
     if (this.isOver) return undefined;
     this.coverage['queues.limitedStarts']++;
     if (fromMs > forbiddenSinceMs && this.#isPausedEverywhere) return 'is delivered to a paused group';
-    const periodMs = INTERVAL_SHARE * limits.intervalMs;
-    this.#startsFromMs = [...this.#startsFromMs, fromMs].filter((atMs) => atMs > this.nowMs - periodMs);
+    // A leap stands for days of downtime, which end the period.
+    const sinceMs = Math.max(this.nowMs - INTERVAL_SHARE * limits.intervalMs, time.leapedAtMs);
+    this.#startsFromMs = [...this.#startsFromMs, fromMs].filter((atMs) => atMs > sinceMs);
     const isTooFast = hasSteadyClocks && limits.rateMax > 0 && this.#startsFromMs.length > limits.rateMax;
     return isTooFast ? `is one of ${this.#startsFromMs.length} starts within ${limits.intervalMs} ms` : undefined;
   }
