@@ -29,6 +29,15 @@ export const LARGE_DATA_CANARIES: readonly Canary[] = [
     replace: 'async save(): Promise<void> { return;',
   },
   {
+    name: 'leader-waits-for-copy',
+    bug: 'A new leader waits to reach the state of a partial copy, although it needs that follower to commit (found by this simulation)',
+    harness: 'story',
+    story: 'copyAheadOfLeader',
+    file: 'src/broker/partition/partition-state-machine.ts',
+    find: 'if (isCopyAhead && this.#applyWait.goesOn(this.#index)) return undefined;',
+    replace: 'if (isCopyAhead) return undefined;',
+  },
+  {
     name: 'passes-not-saved',
     bug: 'A compaction repeats its finished passes after a restart',
     ...COMPACTION,

@@ -21,6 +21,7 @@ import { eraOf } from '../../std/term-era.ts';
 import type { BatchesCommand, BatchesInPieces, BatchIds } from './batches-command.ts';
 import type { CleaningTask } from './compaction/clean-log.ts';
 import { type CompactionState, NOT_COMPACTED, withCompaction, withDropped } from './compaction/compaction-state.ts';
+import { ApplyWait } from './copy/apply-wait.ts';
 import {
   type BeginPiece,
   type CatchUpState,
@@ -129,6 +130,7 @@ export class PartitionStateMachine implements StateMachine {
   readonly #checkpoints: PartitionCheckpoints;
   readonly #resources: PartitionResources;
   readonly #extension: PartitionExtension | undefined;
+  readonly #applyWait: ApplyWait;
   #producers = new ProducerStates();
   #transactions = new PartitionTransactions(this.#producers);
   #shares = new PartitionShares();
@@ -168,6 +170,7 @@ export class PartitionStateMachine implements StateMachine {
     this.log = new Log(resources, replicaDirectory(topic, partition, replicaId), settings);
     this.#settings = settings;
     this.incoming = new CatchUpReceiver(resources, this.log);
+    this.#applyWait = new ApplyWait(resources.clock);
     this.#checkpoints = new PartitionCheckpoints(this.log, replicaId);
     this.#jobs = this.#openJobs(undefined);
   }
@@ -461,8 +464,8 @@ export class PartitionStateMachine implements StateMachine {
     return this.log.withCut(async (cut) => {
       const { logEndOffset, lastEpoch } = from;
       if (logEndOffset > cut.endOffset) return undefined;
-      // A new leader may have yet to apply what its predecessor has sent.
-      if (from.kept !== undefined && from.kept.index > this.#index && from.kept.term >= this.#term) return undefined;
+      const isCopyAhead = from.kept !== undefined && from.kept.index > this.#index && from.kept.term >= this.#term;
+      if (isCopyAhead && this.#applyWait.goesOn(this.#index)) return undefined;
       const ownEpoch = logEndOffset > cut.startOffset ? this.log.epochs.epochAt(logEndOffset - 1) : -1;
       if (ownEpoch !== -1 && ownEpoch !== lastEpoch) {
         throw new Error(`Offset ${logEndOffset - 1} has epoch ${lastEpoch} at the follower and ${ownEpoch} here`);

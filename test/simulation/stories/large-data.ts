@@ -1,5 +1,6 @@
-/** Work that is larger than every budget on its path. Seeds end with all but the last too, after their faults. */
+/** Work that is larger than every budget on its path. Seeds end with all but the last two as well, after their faults. */
 
+import { brokerId } from '../../../src/std/brands.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { LakeOracle } from '../cluster/lake-oracle.ts';
 import { SMALL_BUDGETS } from '../cluster/large-data/budget-plan.ts';
@@ -9,6 +10,7 @@ import {
   appendLarge,
   COPIED_TOPIC,
   checkInterruptedCopy,
+  hasCaughtUp,
   leaveBehind,
   throttle,
 } from '../cluster/large-data/interrupted-copy.ts';
@@ -122,6 +124,45 @@ async function recoveredDuringCopy(seed: number): Promise<void> {
   expectSame('The records', await valuesIn(cluster, COPIED_TOPIC), [...before.slice(localStartOffset), ...after]);
 }
 
+/**
+ * A follower's partial copy is of a state whose commit the third replica has not heard of. Then the leader is lost. The third
+ * can commit nothing without that follower, so it must not wait to reach that state.
+ */
+async function copyAheadOfLeader(seed: number): Promise<void> {
+  const [cluster, stage] = smallCluster(seed);
+  const { network } = cluster;
+  await cluster.form();
+  const [follower, ...others] = cluster.nodes as [SimulatedNode, ...SimulatedNode[]];
+  await cluster.step(stage.createTopic(COPIED_TOPIC, [[...others, follower]], { 'segment.bytes': '20000' }));
+  for (let count = 0; count < 10; count++) await cluster.step(appendLarge(stage));
+  follower.driver!.checkpoint(cluster.groupIdOf(COPIED_TOPIC)!);
+  await cluster.time.runFor(1_000);
+  await cluster.step(leaveBehind(stage, follower, others));
+  await cluster.step(throttle(stage, others));
+  follower.start();
+  const copiedIndex = (): number => stage.machineOn(follower, COPIED_TOPIC)?.incoming.kept?.index ?? 0;
+  await cluster.until(() => copiedIndex() > 0, STEP_MS, 'The follower gets no copy');
+
+  const leader = stage.leaderOf(COPIED_TOPIC)!;
+  const third = others.find((node) => node !== leader)!;
+  const heir = stage.groupOn(third, COPIED_TOPIC)!;
+  const { lastIndex } = heir;
+  // After a deletion, the follower also lacks segments that the third replica's state still has.
+  const startOffset = seed % 2 === 0 ? 24 : 0;
+  const committed = startOffset > 0 ? deleteRecords(cluster, startOffset, COPIED_TOPIC) : appendLarge(stage);
+  await cluster.until(() => heir.lastIndex > lastIndex, STEP_MS, 'The entry does not arrive');
+  network.block(brokerId(leader.brokerId), brokerId(third.brokerId));
+  await cluster.step<unknown>(committed);
+  network.breakLink(brokerId(leader.brokerId), brokerId(follower.brokerId));
+  await cluster.until(() => copiedIndex() > heir.appliedIndex, STEP_MS, 'The copy is not ahead of the third replica');
+  const logOf = (node: SimulatedNode) => stage.machineOn(node, COPIED_TOPIC)!.log;
+  expectSame('The follower has dropped its deleted segments', logOf(follower).localStartOffset > 0, startOffset > 0);
+  leader.crash(cluster.random, false);
+  await cluster.step(appendLarge(stage));
+  await cluster.until(() => hasCaughtUp(stage, follower, third), STEP_MS, 'The follower does not catch up');
+  expectSame('The log starts', [logOf(follower).startOffset, logOf(third).startOffset], [startOffset, startOffset]);
+}
+
 export const LARGE_DATA_STORIES = {
   wideReplay,
   interruptedCopy,
@@ -130,4 +171,5 @@ export const LARGE_DATA_STORIES = {
   longRestore,
   exportBacklog,
   recoveredDuringCopy,
+  copyAheadOfLeader,
 };

@@ -165,6 +165,23 @@ it('starts over after a recovery, which may have given its offsets to other reco
   expect(await bytesOf(follower)).toBe(await bytesOf(recovered));
 });
 
+it('waits for a new leader to reach the state of the partial copy, as long as that leader makes progress', async () => {
+  const [leader, follower] = await pair();
+  const { time } = leader;
+  const heir = new PartitionFixture({ ...OPTIONS, time });
+  await heir.start();
+  append(50, leader, heir);
+  append(5, leader);
+  await follower.copyFrom(leader, 30);
+  for (let count = 0; count < 4; count++) {
+    append(1, heir);
+    expect(await time.settle(heir.stateMachine.openCatchUp(follower.stateMachine.catchUpPosition()))).toBeUndefined();
+    await time.runFor(6_000);
+  }
+  await follower.copyFrom(heir);
+  expect(await bytesOf(follower)).toBe(await bytesOf(heir));
+});
+
 it('needs no room for an expired log, and remembers that it has dropped it', async () => {
   const [leader, follower] = await pair({ catchUpFreeBytesMin: 1_000 });
   append(200, leader, follower);
