@@ -327,7 +327,7 @@ class Sending {
         this.#context.enqueue(() => {
           this.#reading = false;
           if (this.#over) return this.#close(source);
-          if (source === undefined) return this.abort('The follower has applied more entries than this leader', true);
+          if (source === undefined) return this.abort('The follower or its partial copy is ahead of this leader', true);
           this.#source = source;
           this.#opened(logIndex(source.index + 1));
           this.#pump();
