@@ -1,10 +1,10 @@
-/** Snapshot transfers repeat while they reduce the lag, and voters do not wait for learners. */
+/** Snapshot transfers repeat while they reduce the lag, and do not wait for less urgent ones or for another leader's. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Member } from '../../src/raft/core/types.ts';
 import { decodePeerMessage } from '../../src/raft/driver/links/peer-codec.ts';
 import type { RaftGroup } from '../../src/raft/raft-group.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
-import { groupId } from '../../src/std/brands.ts';
+import { groupId, METADATA_GROUP_ID, replicaId } from '../../src/std/brands.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { encodeCommand } from './list-state-machine.ts';
@@ -32,6 +32,18 @@ async function outgrowWal(
     await time.runFor(100);
   }
   return rounds * entriesPerRound;
+}
+
+/** The transfer of `endless` never ends, and that of `later` fails until it has begun. Returns whether it has. */
+function stallBefore(endless: RaftGroup, later: RaftGroup): () => boolean {
+  let hasBegun = false;
+  endless.stateMachine.openCatchUp = () => {
+    hasBegun = true;
+    return new Promise(() => {});
+  };
+  const open = later.stateMachine.openCatchUp.bind(later.stateMachine);
+  later.stateMachine.openCatchUp = (position) => (hasBegun ? open(position) : Promise.resolve(undefined));
+  return () => hasBegun;
 }
 
 test.each([
@@ -89,14 +101,7 @@ test.each([
   follower.crash(new SeededRandom(1), false);
   const written = await outgrowWal({ time, brokers }, [moving!, lacking!], 3);
 
-  // The less urgent transfer never ends, and the other fails until that one has begun.
-  let hasBegun = false;
-  moving!.stateMachine.openCatchUp = () => {
-    hasBegun = true;
-    return new Promise(() => {});
-  };
-  const open = lacking!.stateMachine.openCatchUp.bind(lacking!.stateMachine);
-  lacking!.stateMachine.openCatchUp = (position) => (hasBegun ? open(position) : Promise.resolve(undefined));
+  const hasBegun = stallBefore(moving!, lacking!);
   const installs = vi.spyOn(ObservedPartition.prototype, 'installCatchUp');
   onTestFinished(() => installs.mockRestore());
   follower.start();
@@ -107,9 +112,38 @@ test.each([
   }
   await time.runUntilTrue(() => follower.listOf(lacking!.groupId)?.items.length === written, 20_000);
   await time.runFor(100);
-  expect(hasBegun).toBe(true);
+  expect(hasBegun()).toBe(true);
   expect(installs.mock.contexts.filter((list) => list === follower.listOf(lacking!.groupId))).toHaveLength(1);
   expect(follower.listOf(moving!.groupId)!.items).toEqual([]);
+});
+
+test.each([
+  { what: 'the metadata', id: METADATA_GROUP_ID, whose: 'its leader' },
+  { what: 'a partition', id: groupId(2), whose: 'another leader' },
+])('$what does not wait for an endless snapshot transfer of $whose', async ({ id, whose }) => {
+  const { time, brokers } = await smallCluster(3, 1, { catchUpsSendingMax: 1, catchUpsReceivingMax: 1 }, 'partition');
+  const busy = brokers.find((broker) => broker.driver?.get(GROUP)?.isReady)!;
+  const [follower, other] = brokers.filter((broker) => broker !== busy);
+  const leader = whose === 'its leader' ? busy : other!;
+  const endless = busy.driver!.get(GROUP)!;
+  const voters = endless.membership.voters.map((voter) => ({ ...voter, replicaId: replicaId(voter.replicaId + 10) }));
+  const membership = { voters, votersOutgoing: [], learners: [] };
+  for (const { driver, brokerId } of brokers) {
+    const own = voters.find((voter) => voter.brokerId === brokerId)!;
+    driver!.create({ groupId: id, replicaId: own.replicaId, membership, descriptor: new Uint8Array(0) });
+  }
+  const waiting = leader.driver!.get(id)!;
+  waiting.campaign();
+  await time.runUntilTrue(() => waiting.isReady, 5_000);
+  await time.runFor(500);
+  follower!.crash(new SeededRandom(1), false);
+  const written = await outgrowWal({ time, brokers }, [endless, waiting], 3);
+
+  const hasBegun = stallBefore(endless, waiting);
+  follower!.start();
+  await time.runUntilTrue(() => follower!.listOf(id)?.items.length === written, 20_000);
+  expect(hasBegun()).toBe(true);
+  expect(follower!.listOf(GROUP)!.items).toEqual([]);
 });
 
 test('a snapshot transfer that waits for its turn causes no warning', async () => {

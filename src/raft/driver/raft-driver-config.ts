@@ -59,7 +59,7 @@ export interface RaftDriverConfig {
   /** A group is checkpointed after applying this many bytes. */
   readonly checkpointBytes: number;
 
-  /** Concurrent catch-ups. Replicas that are still being added get the same number again. */
+  /** Concurrent catch-ups of each urgency. Beyond that, a broker still receives one from every peer. */
   readonly catchUpsSendingMax: number;
   readonly catchUpsReceivingMax: number;
   /** Bytes in flight per catch-up. */

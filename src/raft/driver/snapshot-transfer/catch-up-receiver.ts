@@ -56,7 +56,7 @@ export class CatchUpReceiver {
     if (replica !== undefined) this.#followAgain(peer, replica, item);
     const inSyncCount = peer.leaderships.get(item.groupId)?.inSync.length ?? Number.POSITIVE_INFINITY;
     const urgency = replica === undefined ? 'ordinary' : urgencyOf(replica, replica.replicaId, inSyncCount);
-    const problem = this.#problem(replica, item, urgency);
+    const problem = this.#problem(peer, replica, item, urgency);
     if (problem !== undefined || replica === undefined) {
       const reason = problem ?? 'Unknown replica';
       this.#replies.send(peer, { kind: 'catchUpAbort', id: item.id, byReceiver: true, reason });
@@ -101,6 +101,7 @@ export class CatchUpReceiver {
   }
 
   #problem(
+    peer: Peer,
     replica: GroupReplica | undefined,
     item: Extract<CatchUpItem, { kind: 'catchUpStart' }>,
     urgency: Urgency,
@@ -110,9 +111,14 @@ export class CatchUpReceiver {
     if (core.term !== item.term || core.leaderId !== item.from) return 'The replica follows another leader';
     if (replica.frozen) return 'Another snapshot transfer is running';
     if (this.#waitsForApply(replica)) return 'The replica is still applying its own log';
-    const alike = [...this.#receiving.values()].filter((other) => other.urgency === urgency);
-    if (alike.length >= this.#context.config.catchUpsReceivingMax) return 'Too many snapshot transfers are running';
+    if (!this.#hasSlot(peer, urgency)) return 'Too many snapshot transfers are running';
     return undefined;
+  }
+
+  /** Every peer gets one. A busy peer refills its slots at once, so one that asks again after a pause would never find any. */
+  #hasSlot(peer: Peer, urgency: Urgency): boolean {
+    const alike = [...this.#receiving.values()].filter((other) => other.urgency === urgency);
+    return alike.length < this.#context.config.catchUpsReceivingMax || !alike.some((other) => other.isFrom(peer));
   }
 
   /** Entries from the leader of another term mean that the catch-up is over, even if its abort message was lost. */

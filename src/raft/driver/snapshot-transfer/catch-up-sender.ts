@@ -48,7 +48,12 @@ interface TransferQueue {
 
 export class CatchUpSender {
   readonly #context: DriverContext;
-  readonly #queues: Record<Urgency, TransferQueue> = { blocking: newQueue(), ordinary: newQueue(), spare: newQueue() };
+  readonly #queues: Record<Urgency, TransferQueue> = {
+    metadata: newQueue(),
+    blocking: newQueue(),
+    ordinary: newQueue(),
+    spare: newQueue(),
+  };
   readonly #running = new Map<number, Sending>();
   readonly #holds = new Map<string, Hold>();
   #nextId = 1;
