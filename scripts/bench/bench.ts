@@ -23,6 +23,7 @@ import { KAFKA_SCRIPT, PeerKind, peerHome, runPeerTool } from './peer-system.ts'
 import { drawPictures } from './pictures.ts';
 import { mergeCells, type Results } from './results.ts';
 import { Runner } from './runner.ts';
+import { Settler } from './settler.ts';
 import type { SystemKind } from './system.ts';
 import { renderReport, renderSummary, warningsOf } from './tables.ts';
 import { type Cell, type Scale, sleep, type Workload } from './workload.ts';
@@ -182,6 +183,7 @@ async function measure(): Promise<void> {
     replicationFactor: options.replicationFactor,
     directory: join(directory, 'files'),
     toolScript: peerScript,
+    settler: new Settler(),
     save,
   });
   const cleanUp = (): void => {

@@ -9,28 +9,22 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { FlotillaKind } from './flotilla-system.ts';
 import { Freezer } from './freezer.ts';
-import { ownedShare, takeSnapshot } from './machine.ts';
+import { takeSnapshot } from './machine.ts';
 import { number } from './number-format.ts';
 import { type CellResult, describeNoise, isNoisy, type Results, type RunResult } from './results.ts';
+import type { Settler } from './settler.ts';
 import type { System, SystemKind } from './system.ts';
-import { type Cell, Context, type Scale, sleep, syncDisks, type Workload } from './workload.ts';
+import { type Cell, Context, type Scale, type Workload } from './workload.ts';
 import { runConsume } from './workloads/consume.ts';
 import { runProduce } from './workloads/produce.ts';
 
 const NODES_DEFAULT = 3;
 const SLOT_SHARED = 0;
 const SLOT_OWN = 1;
-/** Keeps the previous run's deletions and elections out of the next run. */
-const SETTLE_MS = 1_000;
 const CELL_LIMIT_SECONDS = 240;
 const HEAT_LIMIT_SECONDS = 1200;
 const START_LIMIT_SECONDS = 180;
 const WIPE_LIMIT_SECONDS = 60;
-/** The machine counts as idle if a busy loop gets this fraction of a core. */
-const OWNED_SHARE_MIN = 0.9;
-const PATIENCE_STEP_MS = 3_000;
-const PATIENCE_MS = 45_000;
-const PATIENCE_TOTAL_MS = 300_000;
 
 export interface RunnerOptions {
   readonly kinds: readonly SystemKind[];
@@ -49,6 +43,7 @@ export interface RunnerOptions {
   readonly againMax: number;
   /** No run starts after this time. */
   readonly limitMinutes: number;
+  readonly settler: Pick<Settler, 'settle'>;
   /** Called after each run. */
   readonly save: () => void;
 }
@@ -63,7 +58,6 @@ export class Runner {
   readonly #freezer = new Freezer();
   #progress = '';
   #againLeft: number;
-  #patienceMs = PATIENCE_TOTAL_MS;
 
   constructor(options: RunnerOptions) {
     this.#options = options;
@@ -160,9 +154,7 @@ export class Runner {
   async #runCell(workload: Workload, cell: Cell, kind: SystemKind, round: number): Promise<RunResult> {
     const system = await this.#systemFor(workload, cell, kind);
     try {
-      await syncDisks();
-      await sleep(SETTLE_MS);
-      await this.#awaitCpu();
+      await this.#options.settler.settle((text) => this.#say(text));
       const load = loadavg()[0]!;
       const { figures, usage, remark } = await this.#within(
         cell.limitSeconds ?? CELL_LIMIT_SECONDS,
@@ -191,7 +183,8 @@ export class Runner {
 
   async #systemFor(workload: Workload, cell: Cell, kind: SystemKind): Promise<System> {
     if (cell.machineOnly === true) {
-      await this.wipe();
+      if (workload.freezesOthers === true) this.#freezer.freeze(this.#live);
+      else await this.wipe();
       return NO_SYSTEM;
     }
     if (cell.ownCluster === true) {
@@ -277,23 +270,6 @@ export class Runner {
         );
       },
     });
-  }
-
-  /** Waits for a limited time while the hypervisor is giving the CPU to other guests. */
-  async #awaitCpu(): Promise<void> {
-    const startedMs = performance.now();
-    while (ownedShare() < OWNED_SHARE_MIN) {
-      const waitedMs = performance.now() - startedMs;
-      if (waitedMs > Math.min(PATIENCE_MS, this.#patienceMs)) {
-        this.#say('the CPU is still contended; running anyway');
-        break;
-      }
-      await sleep(PATIENCE_STEP_MS);
-    }
-    const waitedMs = performance.now() - startedMs;
-    if (waitedMs < PATIENCE_STEP_MS) return;
-    this.#patienceMs -= waitedMs;
-    this.#say(`waited ${(waitedMs / 1000).toFixed(0)} s for the CPU`);
   }
 
   #report(result: RunResult): void {

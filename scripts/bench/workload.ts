@@ -36,7 +36,7 @@ export interface Cell {
   readonly flotillaOnly?: boolean;
   /** Brokers of the cluster; 3 unless given. */
   readonly nodes?: number;
-  /** Runs once, without any cluster. */
+  /** Runs once a round, while no cluster runs. */
   readonly machineOnly?: boolean;
   /** Limits the rounds of slow cells whose results hardly vary. */
   readonly roundsMax?: number;
@@ -58,7 +58,7 @@ export interface Workload {
   readonly heatAlone?: (context: Context) => Promise<void>;
   /** Replaces the usual warm-up of the shared clusters. It must last for at least `secondsMin`. */
   readonly heat?: (context: Context, secondsMin: number) => Promise<void>;
-  /** The other shared clusters are frozen during each run. */
+  /** The shared clusters that a run does not use are frozen, and so keep their warm-up. */
   readonly freezesOthers?: boolean;
   /** Rounds before the first, which do not count. A short run has none. */
   readonly warmUpRounds?: number;
