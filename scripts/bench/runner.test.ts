@@ -1,7 +1,8 @@
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { comparison } from './comparison/comparison.ts';
-import { Runner } from './runner.ts';
+import type { Results } from './results.ts';
+import { Runner, type RunnerOptions } from './runner.ts';
 
 test('the comparison measures the clusters that it warmed up, in every cell and round', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }).setTimerTickMode('nextTimerAsync');
@@ -10,8 +11,8 @@ test('the comparison measures the clusters that it warmed up, in every cell and 
     vi.useRealTimers();
     log.mockRestore();
   });
-  const started = [];
-  const kindOf = (name) => ({
+  const started: string[] = [];
+  const kindOf = (name: string) => ({
     name,
     managed: true,
     create: () => ({ pids: () => new Map(), start: async () => started.push(name), wipe: async () => {} }),
@@ -26,10 +27,10 @@ test('the comparison measures the clusters that it warmed up, in every cell and 
     directory: tmpdir(),
     settler: { settle: async () => {} },
     save() {},
-  });
+  } as unknown as RunnerOptions);
   const workload = { ...comparison, heat: async () => {} };
   const cells = comparison.cells('full').map((cell) => ({ ...cell, run: async () => ({ figures: [] }) }));
-  const results = { cells: [] };
+  const results = { cells: [] } as unknown as Results;
 
   await runner.run([{ workload, cells }], results);
 
